@@ -12,6 +12,7 @@ import { checkDeviceState } from "./check/checkpoints.ts";
 import { checkBranchValues } from "./check/branch-values.ts";
 import { checkKeyReads } from "./check/keys.ts";
 import { checkOperations } from "./check/operations.ts";
+import { checkSealing } from "./check/sealing.ts";
 import { checkSecrets } from "./check/secrets.ts";
 import { checkIterationReads } from "./check/iteration-counts.ts";
 import { checkUndeclaredLast } from "./check/undeclared-last.ts";
@@ -84,7 +85,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkUndeclaredLast(each),
       ...checkDeviceState(each),
       ...checkOperations(each),
-      ...checkSecrets(each),
+      ...checkPrivacy(each),
       ...checkKeyReads(each),
     ];
     return { problems: ruleViolations.length > 0 ? ruleViolations : checkUserCode(), locals };
@@ -100,6 +101,12 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
   for (const { locals } of checked) attempt(clashes, () => locals.forEach(refuseClashes));
   const locals = clashes.length > 0 ? [] : checked.flatMap((each) => each.locals);
   return { choreographies, locals, problems: asProblems("AURA1802", clashes) };
+}
+
+/** A secret has only one of the two fixes that a message with a bystander has, so it is reported first. */
+function checkPrivacy(choreography: SourceChoreography): readonly SourceProblem[] {
+  const secrets = checkSecrets(choreography);
+  return secrets.length > 0 ? secrets : checkSealing(choreography);
 }
 
 /** Reads and checks the choreographies of a Scribble file, or only the one named `protocol`. */

@@ -27,6 +27,7 @@ export type * from "./chain/facts.ts";
 export type * from "./chain/halted.ts";
 export type * from "./chain/locks.ts";
 export type * from "./chain/parts.ts";
+export type { ExposedByCall, WithSealing } from "./chain/sealing.ts";
 export type { RacedLabels } from "./chain/race.ts";
 export type { HistoryIn } from "./application/history.ts";
 export type * from "./model/actions-option.ts";

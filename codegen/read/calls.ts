@@ -171,6 +171,17 @@ export class Options {
     return readCode(this.value(name));
   }
 
+  /** Returns the value of the option `name`, which must be the literal `true` or `false`. */
+  boolean(name: string): boolean {
+    const value = this.value(name);
+    if (Node.isTrueLiteral(value) || Node.isFalseLiteral(value)) return value.getLiteralValue();
+    throw refuse(
+      value,
+      `the option '${name}' is not the literal true or false`,
+      "Write one of them",
+    );
+  }
+
   /** Returns the value of the option `name`, which must be a string or number literal. */
   literal(name: string): string | number {
     const value = this.value(name);

@@ -23,6 +23,7 @@ export interface Defaults {
   readonly language: Language;
   /** The default timeout of the steps, if the header sets one. */
   readonly within: AmountCode<SourceCode> | undefined;
+  readonly sealed: boolean | undefined;
 }
 
 type Implied = NonNullable<SourceCode["implied"]>;

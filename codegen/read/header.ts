@@ -66,11 +66,7 @@ function readRerun(options: Options): Pick<SourceHeader, "rerun"> {
     if (!options.has("device")) return {};
     throw refuse(options.key("device"), unstatedRerun.what, unstatedRerun.todo, "AURA1416");
   }
-  const value = options.value("rerun");
-  if (Node.isTrueLiteral(value) || Node.isFalseLiteral(value))
-    return { rerun: value.getLiteralValue() };
-  const what = "the option 'rerun' is not the literal true or false";
-  throw refuse(value, what, "Write one of them");
+  return { rerun: options.boolean("rerun") };
 }
 
 /**
@@ -96,8 +92,8 @@ function promisesNothing(type = "unknown"): boolean {
 }
 
 /**
- * Reads the header's settings that the steps depend on: the protocol's name and the default
- * `within`.
+ * Reads the header's settings that the steps depend on: the protocol's name, and the default
+ * `within` and `sealed`.
  */
 export function headerDefaults(opening: CallExpression, language: Language): Defaults {
   const options = new Options(argument(opening, 1));
@@ -109,7 +105,8 @@ export function headerDefaults(opening: CallExpression, language: Language): Def
       WRITE_DURATION,
       "AURA1604",
     );
-  return { protocol: protocolNameOf(opening), language, within };
+  const sealed = options.has("sealed") ? options.boolean("sealed") : undefined;
+  return { protocol: protocolNameOf(opening), language, within, sealed };
 }
 
 /** The protocol's name, which becomes part of its scripts' file names. */

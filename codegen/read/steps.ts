@@ -30,6 +30,7 @@ import { headerDefaults } from "./header.ts";
 import { isResultSchema } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
 import { readRetry } from "./retry.ts";
+import { readSealing } from "./sealing.ts";
 import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
@@ -68,7 +69,7 @@ export function defaultsOf(opening: CallExpression, language: Language): Default
   const header = opening.getArguments()[1];
   const hasWithin =
     Node.isObjectLiteralExpression(header) && header.getProperty("within") !== undefined;
-  const unread = { protocol: "", language, within: hasWithin ? 1 : undefined };
+  const unread = { protocol: "", language, within: hasWithin ? 1 : undefined, sealed: false };
   return attempt([], () => headerDefaults(opening, language)) ?? unread;
 }
 
@@ -238,9 +239,8 @@ function readEventStep(
     }
     case "send": {
       const to = options.text("to");
-      const sealed = readFlag(options, "sealed");
       const toOnly = options.has("toOnly") ? options.code("toOnly") : undefined;
-      const more = { ...present({ sealed, toOnly }), ...readOnlyOption(options) };
+      const more = { ...present({ toOnly }), ...readOnlyOption(options) };
       return { verb, label: labelOf(call), ...readEvent(call, options, context), to, ...more };
     }
     case "collect": {
@@ -250,15 +250,7 @@ function readEventStep(
     case "distribute": {
       const to = options.text("to");
       const atLeast = options.amount("atLeast");
-      const sealed = present({ sealed: readFlag(options, "sealed") });
-      return {
-        verb,
-        label: labelOf(call),
-        ...readEvent(call, options, context),
-        to,
-        atLeast,
-        ...sealed,
-      };
+      return { verb, label: labelOf(call), ...readEvent(call, options, context), to, atLeast };
     }
   }
 }
@@ -281,6 +273,7 @@ function readEvent(call: CallExpression, options: Options, context: ReadContext)
     ...readMessageOptions(options, context),
     event,
     payload,
+    ...readSealing(verbOf(call), options, defaults),
     ...present({ once }),
     ...readUndo(options),
     ...readRetry(options),
@@ -459,7 +452,7 @@ function readInputs(options: Options, { language }: ReadContext) {
 }
 
 /** Reads the callee, role mapping and params of a `call`, `acquire` or `release`. */
-function readCallOptions(options: Options, { openings }: ReadContext) {
+function readCallOptions(options: Options, { openings, defaults }: ReadContext) {
   const choreography = options.value("choreography");
   const { callee, scripts } = readCallee(choreography, (opening, language) => {
     // Stop at a recursive call. The checker reports it.
@@ -480,6 +473,7 @@ function readCallOptions(options: Options, { openings }: ReadContext) {
     callee,
     roles: Object.fromEntries(roles.names.map((name) => [name, roles.text(name)])),
     params: options.code("params"),
+    ...readSealing("call", options, defaults),
   };
 }
 

@@ -2,6 +2,7 @@
  * Prints a choreography that was imported from Scribble as a TypeScript file for the author to
  * complete.
  */
+import { hasBystanders } from "../../dsl/check/bystanders.ts";
 import type { AmountCode, Branch, GlobalStep, Send } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import { printImport } from "../write/imports.ts";
@@ -94,6 +95,8 @@ function writeChain(
     writeRoles(Object.keys(global.roles)),
     writeSession(global.session, notationOf(global.steps, notationWidth)),
     ...opening.map((field) => `  ${field},`),
+    // In Scribble's semantics, only its receiver learns of a message.
+    ...(hasBystanders(global) ? ["  sealed: true,"] : []),
     "})",
     ...writeCalls(steps, "  "),
     '  .returns("nothing");',

@@ -18,6 +18,7 @@ import { ProtocolError } from "../errors/errors.ts";
 import type { Branch, Callee, GlobalStep, GlobalType } from "../model/global.ts";
 import { Pinned, hashesOf } from "../model/pinned.ts";
 import { everyone } from "../model/role.ts";
+import { sealingOf } from "../model/sealing.ts";
 import { UNTIL_CANCELLED } from "../model/stream.ts";
 import type { Roles } from "../model/role.ts";
 import { present } from "../support/defined-fields.ts";
@@ -68,21 +69,26 @@ interface UntypedCall extends StepOptions {
   readonly choreography: GlobalType<unknown>;
 }
 
-/**
- * Returns an empty chain for the choreography `name`. `within` is the header's default deadline.
- */
-export function buildChain(
-  name: string,
-  roles: Roles,
-  session: string,
-  abort: unknown = { name: standardAbort },
-  within?: unknown,
-  keys?: unknown,
-): UntypedChain {
+/** The header's options that its steps fall back on. */
+interface Defaults {
+  readonly within?: unknown;
+  readonly sealed?: unknown;
+}
+
+interface UntypedHeader extends Defaults {
+  readonly roles: Roles;
+  readonly session: string;
+  readonly abort?: unknown;
+  readonly keys?: unknown;
+}
+
+/** Returns an empty chain for the choreography `name`. */
+export function buildChain(name: string, options: UntypedHeader): UntypedChain {
+  const { roles, session, abort = { name: standardAbort }, keys } = options;
   const kinds = Object.entries(roles).map(([role, { kind }]) => [role, kind] as const);
   const byName = Object.freeze(Object.fromEntries(kinds));
   const header = { name, roles: byName, session, abort, ...keysField(name, keys) };
-  return extend({ ...header, steps: Object.freeze([]) }, within);
+  return extend({ ...header, steps: Object.freeze([]) }, options);
 }
 
 /** Validates the header's option `keys`, and returns it as a field of the global type. */
@@ -96,18 +102,19 @@ function keysField(protocol: string, keys: unknown): Pick<Callee, "keys"> {
 
 /**
  * Returns the chain whose steps so far are those of `unfinished`. Each verb validates its options
- * and returns a new chain, so chains are immutable. `within` is the header's default deadline.
+ * and returns a new chain, so chains are immutable.
  */
-function extend(unfinished: UnfinishedType, within: unknown): UntypedChain {
+function extend(unfinished: UnfinishedType, defaults: Defaults): UntypedChain {
   const add = (step: StepOptions): UntypedChain => {
     const frozen: unknown = Object.freeze(step);
     // An unchecked cast: the verb's options are stored as the fields of the step's node.
     const steps = Object.freeze([...unfinished.steps, frozen as GlobalStep<unknown>]);
-    return extend({ ...unfinished, steps }, within);
+    return extend({ ...unfinished, steps }, defaults);
   };
   const checkedStep = (verb: string, label: string, options: StepOptions): StepOptions => {
     const fault = optionFault(verb, Object.keys(options)) ?? functionOptionFault(verb, options);
-    if (fault === undefined) return { ...withDefaults(verb, label, options, within), verb, label };
+    if (fault === undefined)
+      return { ...withDefaults(verb, label, options, defaults), verb, label };
     const { what, todo } = fault;
     const where = { protocol: unfinished.name, step: label };
     throw new ProtocolError({ code: "InvalidDeclaration", what, todo, where });
@@ -117,7 +124,7 @@ function extend(unfinished: UnfinishedType, within: unknown): UntypedChain {
   const callVerb = (verb: string) => (label: string, options: UntypedCall) =>
     add({ ...checkedStep(verb, label, options), callee: calleeOf(options.choreography) });
   const part = (label: string, body: UntypedPart): Branch<unknown> => {
-    const { steps } = body(extend({ ...unfinished, steps: Object.freeze([]) }, within));
+    const { steps } = body(extend({ ...unfinished, steps: Object.freeze([]) }, defaults));
     return Object.freeze({ label, steps });
   };
   const parts = (bodies: Readonly<Record<string, UntypedPart>>) =>
@@ -172,10 +179,15 @@ function withDefaults(
   verb: string,
   label: string,
   given: StepOptions,
-  within: unknown,
+  { within, sealed }: Defaults,
 ): StepOptions {
   // Drop the options that only the compiler and the generator read.
-  const { schema, result: _, retry: _retry, ...options } = given;
+  const { schema, result: _, retry: _retry, sealed: own, ...written } = given;
+  const carriesPayloads = eventVerbs.has(verb) || "choreography" in given;
+  const options: StepOptions = {
+    ...written,
+    ...(carriesPayloads && sealingOf(verb, Object.keys(given), own, sealed)),
+  };
   if (verb === "local") return { action: passedAction, ...options };
   if (verb === "choice") return { decide: passedAction, ...options };
   // In a race, the role `first` has the header's `within` to record which block won.
@@ -288,7 +300,7 @@ const singleSenderOptions = [...messageOptions, "only"];
 /** The options that a step with `pins` must omit, because the runtime supplies them. */
 const suppliedByPin = ["event", "payload"];
 
-const calleeOptions = ["choreography", "roles", "params"];
+const calleeOptions = ["choreography", "roles", "params", "sealed"];
 
 const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   broadcast: [...singleSenderOptions, "pins", "failover"],

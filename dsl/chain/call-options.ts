@@ -5,7 +5,7 @@
  * values that each of its roles knows.
  */
 import type { Awaitable, View } from "../model/action.ts";
-import type { WithMember } from "../model/call-marks.ts";
+import type { ForMember } from "../model/call-marks.ts";
 import type { AnyFacts, HeadType } from "../model/global-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 
@@ -77,7 +77,7 @@ export interface InputsOption<
    */
   readonly inputs?: {
     readonly [R in Players]?:
-      | ((context: H["own"] & Facts[R] & WithMember<Each>) => Awaitable<Device>)
+      | ((context: ForMember<Each> & H["own"] & Facts[R]) => Awaitable<Device>)
       | "passed";
   } & { readonly [R in Fed]: unknown } & Inferred<Given>;
 }

@@ -37,6 +37,7 @@ import type { Chain, ExpectedLabel } from "./chain.ts";
 import type { CommitMark } from "./commits.ts";
 import type { AgreedContext, Audience, Nothing } from "./facts.ts";
 import type { Halted } from "./halted.ts";
+import type { BystanderFault, ExposedByCall } from "./sealing.ts";
 import type { CallOptions, LockOptions, OptionsOf } from "./options.ts";
 import type {
   CalledLocksFault,
@@ -242,10 +243,17 @@ type CommitFault<G> =
     ? `the session can continue without this call, so '${HeaderOf<G>["name"]}' cannot commit: move commits to a message after the call`
     : never;
 
+/** The error message if bystanders could read the messages of `G`, or `never`. A mistake in the roles `M` has its own. */
+type ReadFault<H extends HeadType, G, M, Given, Each = never> = [
+  Exclude<HeaderOf<G>["roles"], keyof M> | PlayerFault<G, H, M, keyof M, Each>,
+] extends [never]
+  ? BystanderFault<H, M[keyof M], Each, ExposedByCall<G, Given>, HeaderOf<G>["name"]>
+  : never;
+
 /**
  * The type of a call's label argument: the expected label, or an error message if the callee `G`
  * has a lock conflict with the caller, or needs keys or private inputs that the caller lacks.
- * `WithoutInputs` are the participating roles that the option `inputs` does not list, which pass on
+ * `Read` is its `ReadFault`, and `WithoutInputs` are the participating roles that the option `inputs` does not list, which pass on
  * their own `device`.
  */
 type CallLabel<
@@ -255,6 +263,7 @@ type CallLabel<
   Declared,
   G,
   L,
+  Read,
   WithoutInputs = string,
 > =
   | CalledLocksFault<Open, Declared, DeclaredOf<G>, HeaderOf<G>["name"]>
@@ -267,7 +276,7 @@ type CallLabel<
           HeaderOf<G>["name"]
         >) extends infer Fault
   ? [Fault] extends [never]
-    ? ExpectedLabel<Expected, L>
+    ? FaultOr<Read, ExpectedLabel<Expected, L>>
     : Fault
   : never;
 
@@ -324,15 +333,33 @@ export interface CallVerb<
         ? Rest["form"] extends "star" | "star?"
           ? `'${Rest["label"]}*' is a step of every member of a family: add each with the family's name, atLeast and within`
           : CalleeOption | Rest["orAbort"] extends Given
-            ? CallLabel<H, Rest["called"], Open, Declared, G, L, Exclude<M[keyof M], Fed>>
+            ? CallLabel<
+                H,
+                Rest["called"],
+                Open,
+                Declared,
+                G,
+                L,
+                ReadFault<H, G, M, Given, Each>,
+                Exclude<M[keyof M], Fed>
+              >
             : Lacking<"call">
         : CalleeOption | "atLeast" | "within" | Rest["option"] extends Given
-          ? CallLabel<H, Rest["star"], Open, Declared, G, L, Exclude<M[keyof M], Fed>>
+          ? CallLabel<
+              H,
+              Rest["star"],
+              Open,
+              Declared,
+              G,
+              L,
+              ReadFault<H, G, M, Given, Each>,
+              Exclude<M[keyof M], Fed>
+            >
           : "an option is missing: give a call with each its choreography, roles, params, atLeast and within, and onTimeout to a step with '?'"
       : Inputs extends number | string | boolean
         ? "inputs is an object with a function for each role: write inputs: { role: (context) => value }"
         : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`,
-    options: OptionsOf<"call", CalleeOption | CallOption, Given> &
+    options: OptionsOf<"call", CalleeOption | CallOption | "sealed", Given> &
       CallOptions<
         G,
         Players<G, H, M, Rest["roles"], Each>,
@@ -361,7 +388,7 @@ export interface CallVerb<
             L,
             HeaderOf<G>,
             M,
-            Rest["option"] | CallMarks<Each, Fed, Inputs> | CommitMark<G>
+            Rest["option"] | CallMarks<Each, Fed, Inputs> | CommitMark<G> | ExposedByCall<G, Given>
           >,
           IfContract<G>
         >,
@@ -424,9 +451,9 @@ export interface AcquireVerb<
     const L = Rest["label"],
   >(
     label: CalleeOption | "lock" extends Given
-      ? CallLabel<H, Rest["step"], Open, Declared, G, L>
+      ? CallLabel<H, Rest["step"], Open, Declared, G, L, ReadFault<H, G, M, Given>>
       : Lacking<"acquire">,
-    options: OptionsOf<"acquire", CalleeOption | "lock", Given> &
+    options: OptionsOf<"acquire", CalleeOption | "lock" | "sealed", Given> &
       LockOptions<
         LockToAcquire<Open, Declared, Lock>,
         G,
@@ -440,7 +467,11 @@ export interface AcquireVerb<
         Rest["next"],
         Facts & CallFact<H, G, M, L>,
         Views | PrivateCall<G, L>,
-        StepAfter<Steps, CallStep<L, HeaderOf<G>, M, CommitMark<G>>, IfContract<G>>,
+        StepAfter<
+          Steps,
+          CallStep<L, HeaderOf<G>, M, CommitMark<G> | ExposedByCall<G, Given>>,
+          IfContract<G>
+        >,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
         Open | HeldLock<Lock> | LockHolder<Lock, Single<HolderOf<G, M> & H["ones"]>>
       >
@@ -498,9 +529,9 @@ export interface ReleaseVerb<
     const L = Rest["label"],
   >(
     label: CalleeOption | "lock" extends Given
-      ? CallLabel<H, Rest["step"], Open, Declared, G, L>
+      ? CallLabel<H, Rest["step"], Open, Declared, G, L, ReadFault<H, G, M, Given>>
       : Lacking<"release">,
-    options: OptionsOf<"release", CalleeOption | "lock", Given> &
+    options: OptionsOf<"release", CalleeOption | "lock" | "sealed", Given> &
       LockOptions<
         LockToRelease<Open, Lock>,
         G,
@@ -514,7 +545,11 @@ export interface ReleaseVerb<
         Rest["next"],
         Facts & CallFact<H, G, M, L>,
         Views | PrivateCall<G, L>,
-        StepAfter<Steps, CallStep<L, HeaderOf<G>, M, CommitMark<G>>, IfContract<G>>,
+        StepAfter<
+          Steps,
+          CallStep<L, HeaderOf<G>, M, CommitMark<G> | ExposedByCall<G, Given>>,
+          IfContract<G>
+        >,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<never, Lock>,
         Exclude<Open, HeldLock<Lock> | LockHolder<Lock, string>>
       >

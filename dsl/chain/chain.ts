@@ -30,7 +30,7 @@
  * for `local`, `wait` and `check`. Each is the expected label, or a message if the verb does not
  * fit. After a wrong label, a verb returns `Halted`, which accepts anything.
  */
-import type { Addressee, Collected, View } from "../model/action.ts";
+import type { Addressee, Collected, EachReceiver, View } from "../model/action.ts";
 import type { EventType, PayloadOf } from "../model/event.ts";
 import type {
   AbortStep,
@@ -107,6 +107,7 @@ import type { LabelOfAnswer } from "./plain-answers.ts";
 import type { LabelOfAbort, LabelOfAgain, LastLabel } from "./locks.ts";
 import type { ChoiceVerb, ParallelVerb, RecVerb } from "./part-verbs.ts";
 import type { ChainState } from "./parts.ts";
+import type { SealedByHeader, SealingNeeded, WithSealing } from "./sealing.ts";
 import type { LabelsByRole, ResultsByRole } from "./results.ts";
 import type { Duration } from "../model/duration.ts";
 
@@ -206,7 +207,7 @@ export interface Chain<
 
   /**
    * One role sends an event to another, or a separate one to each member of a family. Other roles do not wait for it,
-   * and their actions cannot read it. It is still on the ledger, where all devices of the account can read it unless it
+   * and their actions cannot read it. They still have its event, so with a family or a third role it must say whether it
    * is `sealed`.
    *
    * @param label the next step of the session type
@@ -231,12 +232,13 @@ export interface Chain<
     S extends AnySchema = AnySchema,
     E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
+    Sealed extends boolean = SealedByHeader<H, Given>,
   >(
-    label: Rest["needs"] | "to" | Given extends H["supplies"][Given]
+    label: Rest["needs"] | "to" | SealingNeeded<H, Given> | Given extends H["supplies"][Given]
       ? Rest["sent"] | (L & null)
       : L & {
             fault: L extends Rest["label"]
-              ? LackingOf<Rest["needs"] | "to", H["supplies"][Given]>
+              ? LackingOf<Rest["needs"] | "to" | SealingNeeded<H, Given>, H["supplies"][Given]>
               : Rest["sent"];
           } extends { fault: infer Fault }
         ? Fault
@@ -251,9 +253,10 @@ export interface Chain<
         To,
         E,
         S,
-        To extends H["families"] ? Addressee : unknown,
+        To extends H["families"] ? ("toOnly" extends Given ? Addressee : EachReceiver) : unknown,
         Given,
-        Views
+        Views,
+        Sealed
       > &
       SendOptions<H, Rest, Facts, By, To, Views> &
       H["span"],
@@ -266,7 +269,11 @@ export interface Chain<
             Fact<To, L, View<PayloadOf<E>> | Rest["absence"] | Unaddressed<By, To, Given>> &
             SenderFact<H, By, L, View<PayloadOf<E>> | Rest["absence"], Given>,
           Views | L,
-          StepAfter<Steps, SendStep<L, By, To, true, ScriptOptions<Given>>, Given>,
+          StepAfter<
+            Steps,
+            SendStep<L, By, To, true, ScriptOptions<WithSealing<Given, Sealed>>>,
+            WithSealing<Given, Sealed>
+          >,
           Declared & Known<L, E>,
           Open
         >
@@ -275,7 +282,11 @@ export interface Chain<
           Rest["next"],
           Facts & EventFact<Audience<H, Exclude<By, H["families"]> | To>, L, E, Rest["absence"]>,
           Views | Rest["missing"],
-          StepAfter<Steps, SendStep<L, By, To, false, ScriptOptions<Given>>, Given>,
+          StepAfter<
+            Steps,
+            SendStep<L, By, To, false, ScriptOptions<WithSealing<Given, Sealed>>>,
+            WithSealing<Given, Sealed>
+          >,
           Declared & Known<L, E>,
           Open
         >
@@ -348,7 +359,7 @@ export interface Chain<
    *   roles: { bidder: many, seller: one },
    *   session: "Bid*",
    * })
-   *   .distribute("Bid", { by: "bidder", to: "seller", schema: z.int(), atLeast: 2, within: "1h" })
+   *   .distribute("Bid", { by: "bidder", to: "seller", schema: z.int(), atLeast: 2, within: "1h", sealed: true })
    *   .returns("nothing");
    * ```
    */
@@ -360,19 +371,32 @@ export interface Chain<
     S extends AnySchema = AnySchema,
     E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
+    Sealed extends boolean = SealedByHeader<H, Given>,
   >(
-    label: Rest["counted"] | "to" | Given extends H["supplies"][Given]
+    label: Rest["counted"] | "to" | SealingNeeded<H, Given> | Given extends H["supplies"][Given]
       ? Rest["dealt"] | (L & null)
       : L & {
             fault: L extends Rest["label"]
-              ? LackingOf<Rest["counted"] | "to", H["supplies"][Given]>
+              ? LackingOf<Rest["counted"] | "to" | SealingNeeded<H, Given>, H["supplies"][Given]>
               : Rest["dealt"];
           } extends { fault: infer Fault }
         ? Fault
         : never,
     options: WithOptions<Given> &
       UnknownOptions<"distribute", Given extends OptionNames["distribute"] ? never : Given> &
-      EventOptions<H, Rest, Facts, By, To, E, S, Addressee, Given, Views> &
+      EventOptions<
+        H,
+        Rest,
+        Facts,
+        By,
+        To,
+        E,
+        S,
+        To extends H["families"] ? EachReceiver : Addressee,
+        Given,
+        Views,
+        Sealed
+      > &
       DistributeOptions<To, Count> &
       H["span"],
   ): L extends Rest["dealt"]
@@ -381,7 +405,11 @@ export interface Chain<
         Rest["next"],
         Facts & Fact<To, L, View<Collected<PayloadOf<E>>>>,
         Views | L,
-        StepAfter<Steps, DistributeStep<L, By, To, Count, ScriptOptions<Given>>, Given>,
+        StepAfter<
+          Steps,
+          DistributeStep<L, By, To, Count, ScriptOptions<WithSealing<Given, Sealed>>>,
+          WithSealing<Given, Sealed>
+        >,
         Declared & Known<L, E & OfEachMember>,
         Open
       >

@@ -27,7 +27,7 @@ import type { OptionsOf } from "./options.ts";
  * `Halted`, which suppresses further errors, if the session type or the roles are invalid. `R` is
  * the header's `roles`, `S` its session type, and `Given` the names of its written options.
  * `Params` are the params as parsed, `Input` the params before parsing, `Device` the private
- * inputs, `Abort` the abort event, and `Keys` and `Rerun` the options of those names.
+ * inputs, `Abort` the abort event, and `Keys`, `Rerun` and `Sealed` the options of those names.
  */
 type EmptyChain<
   Name extends string,
@@ -40,6 +40,7 @@ type EmptyChain<
   Given,
   Keys,
   Rerun,
+  Sealed,
 > = [SessionFault<S>] extends [never]
   ? R extends Roles
     ? Chain<
@@ -55,10 +56,11 @@ type EmptyChain<
             Device,
             Abort,
             Input,
-            // An unknown option may be a misspelt `within`, so assume a default deadline rather than
-            // report an error on every step.
+            // An unknown option may be a misspelt `within` or `sealed`, so assume those defaults rather
+            // than report an error on every step.
             | ([Given] extends [HeaderOption] ? "within" & Given : "within")
             | (Rerun extends true ? "rerun" : never)
+            | ([Given] extends [HeaderOption] ? SealingMark<Sealed> : "readable")
           >,
           Keys
         >,
@@ -71,6 +73,12 @@ type EmptyChain<
       >
     : Halted
   : Halted;
+
+type SealingMark<Sealed> = [Sealed] extends [never]
+  ? never
+  : [Sealed] extends [true]
+    ? "seals"
+    : "readable";
 
 /** The header `H` with the option `Keys`, which is `never` if the header lacks it. */
 type WithKeys<H extends HeadType, Keys> = [Keys] extends [never]
@@ -119,15 +127,15 @@ export function choreography<
   Given extends string = never,
   const Keys = never,
   Rerun extends boolean = false,
+  Sealed extends boolean = never,
 >(
   name: IfRerunStated<NoInfer<Given>, Name>,
-  options: ChoreographyOptions<R, S, Params, Device, Abort, Input, Keys, Rerun> &
+  options: ChoreographyOptions<R, S, Params, Device, Abort, Input, Keys, Rerun, Sealed> &
     OptionsOf<"choreography", HeaderOption, Given>,
-): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys, Rerun> {
-  const { roles, session, abort, within, keys } = options;
+): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys, Rerun, Sealed> {
   // The builder is untyped at run time. The cast applies the static checks of `Chain`.
-  const chain: unknown = buildChain(name, roles as Roles, session, abort, within, keys);
-  return chain as EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys, Rerun>;
+  const chain: unknown = buildChain(name, { ...options, roles: options.roles as Roles });
+  return chain as EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys, Rerun, Sealed>;
 }
 
 /**
@@ -200,6 +208,7 @@ type HeaderOption =
   | "device"
   | "keys"
   | "rerun"
+  | "sealed"
   | "abort";
 
 interface ChoreographyOptions<
@@ -211,6 +220,7 @@ interface ChoreographyOptions<
   Input,
   Keys,
   Rerun,
+  Sealed,
 > {
   /** The roles, by name: `{ coordinator: one, participant: many }`. */
   readonly roles: [RolesFault<R>] extends [never] ? R : RolesFault<R>;
@@ -242,6 +252,11 @@ interface ChoreographyOptions<
    * `false`. It is not part of the digest.
    */
   readonly rerun?: Rerun;
+  /**
+   * The `sealed` of each `send` and `distribute` that has a payload and does not say its own. `false` also lets
+   * participants outside a call read its messages, whether this choreography is the caller or the callee. It is not part of the digest.
+   */
+  readonly sealed?: Sealed;
   /**
    * The event that a device writes when it aborts. It must have `"device"` authorization, so that aborting needs no
    * other device. Defaults to a standard event named `Abort`.

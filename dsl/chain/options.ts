@@ -34,13 +34,10 @@ export type OwnContext<H extends HeadType, Facts extends AnyFacts, R extends str
 type AcceptContext<H extends HeadType, Facts extends AnyFacts, R extends string> = UnsharedIn<H> &
   Facts[R];
 
-/** `OwnContext` with extra fields (`Beside`), such as the receiver's id. */
-type PayloadContext<
-  H extends HeadType,
-  Facts extends AnyFacts,
-  R extends string,
-  Beside,
-> = H["own"] & Facts[R] & Beside;
+/** `OwnContext` with extra fields (`Beside`), such as the receiver's id. They come first, so that their `entropy` applies. */
+type PayloadContext<H extends HeadType, Facts extends AnyFacts, R extends string, Beside> = Beside &
+  H["own"] &
+  Facts[R];
 
 /**
  * The options that `send` and `distribute` share. `To` is the receiving role, and `Beside` holds
@@ -58,7 +55,8 @@ export interface EventOptions<
   S,
   Beside,
   Given extends string,
-  Views = never,
+  Views,
+  Sealed extends boolean,
 > {
   /** The role or family that sends the event. */
   readonly by: By;
@@ -69,9 +67,14 @@ export interface EventOptions<
     ? `only selects the member that sends, and '${By}' is one device: write toOnly to select the member that receives`
     : string;
   /** The message type, declared with `event`. */
-  readonly event?: E & Carried[Given];
+  readonly event?: E & Carried[`${NoInfer<Sealed>}`];
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
-  readonly schema?: S & Unsealed[SchemaSecrecy<S, Given>];
+  readonly schema?: S & Unsealed[SchemaSecrecy<S, NoInfer<Sealed>>];
+  /**
+   * `true` encrypts the payload with HPKE, so that only its receiving device can read it. With `false`, every
+   * participant can. A choreography with a family or a third role must say which, here or in the header.
+   */
+  readonly sealed?: Sealed;
   /** Computes the payload on the sender, from the values that its role knows. Omit it to pass it in `actions`. */
   readonly payload?: (
     context: PayloadContext<H, Facts, By, Beside>,
@@ -285,8 +288,6 @@ export interface SendOptions<
   ) => To extends H["ones"]
     ? `toOnly selects a member of a family, and '${To}' is one device: leave it out`
     : string;
-  /** Encrypts the payload with HPKE, so that only the receiving device can read it. */
-  readonly sealed?: true;
 }
 
 export interface CollectOptions<
@@ -357,8 +358,6 @@ export interface DistributeOptions<To, Count> {
   readonly atLeast: Count;
   /** The receiving role or family. Each receiver gets its own event from each member of `by`. */
   readonly to: To;
-  /** Encrypts each payload with HPKE, so that only its receiving device can read it. */
-  readonly sealed?: true;
 }
 
 /** The names of the options that every message verb accepts. */
@@ -639,6 +638,12 @@ export interface CallOptions<G, Roles, Params, Context, Late> {
   readonly params: (context: Context) => Awaitable<Params>;
   /** `"absent"` continues with the value `undefined` if the callee aborts. By default, this session aborts too. */
   readonly onAbort?: Late;
+  /**
+   * `false` lets the participants outside the call read the callee's unsealed messages. It is not part of the digest.
+   */
+  readonly sealed?:
+    | false
+    | `a call cannot seal its messages: write sealed: true in the callee${string}`;
 }
 
 export interface LockOptions<Lock, G, Roles, Params, Context> extends CallOptions<

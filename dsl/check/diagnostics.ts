@@ -3,6 +3,7 @@
  * `aura explain` share it.
  */
 import { branchRules } from "./branches.ts";
+import { bystanderRules } from "./bystanders.ts";
 import { callRules } from "./calls.ts";
 import { checkpointRules } from "./checkpoints.ts";
 import { commitRules } from "./commits.ts";
@@ -130,6 +131,7 @@ export const diagnostics = Object.freeze({
   ...timeRules,
   ...riskRules,
   ...sourceRules,
+  ...bystanderRules,
   ...keyRules,
 });
 

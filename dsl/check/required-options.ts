@@ -15,6 +15,8 @@ const adviceByOption = {
   payload:
     "a schema or an event, as the type of its payload (payload takes a function, not a schema)",
   onTimeout: "onTimeout: 'absent', since the session marks the step with '?'",
+  sealed:
+    "sealed: true, since other participants can read this message. If they may, write sealed: false, here or in the header",
 } as const;
 
 /** The required options of the other verbs, as their error messages list them. */

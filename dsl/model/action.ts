@@ -64,7 +64,7 @@ export interface ActionContext<Params, Device, Who = Participants> extends Commo
    * A secret random stream of this session, role, device and loop iteration. The same `purpose` and `bound` give the
    * same bytes in every step, for every receiver and after a restart. Bind a nonce to its input, as in
    * `entropy("nonce", message)`, and a mask to its receiver, as in `entropy("mask", to)`. Drawing one stream for several
-   * receivers gives a warning, unless you add `{ shared: true }`, which does not change the bytes.
+   * receivers is an error, unless you add `{ shared: true }`, which does not change the bytes.
    */
   readonly entropy: Streams["draw"];
   /**
@@ -264,4 +264,37 @@ type ContributedBy<Value> = Value extends Collected<infer P> ? P : never;
 export interface Addressee {
   /** Device id of the receiver. */
   readonly to: string;
+}
+
+/** The extra context of a function that runs once for each member of a family. @tier internal */
+export interface EntropyForEach<Field extends string> {
+  readonly entropy: MemberStreams<Field>["draw"];
+}
+
+/** The extra context of a `payload` function that has several receivers. @tier internal */
+export interface EachReceiver extends Addressee, EntropyForEach<"to"> {}
+
+/**
+ * `Streams`, without those whose name is a constant. A computed name may well depend on the member in
+ * `Field`, so the runtime checks those.
+ */
+interface MemberStreams<Field extends string> {
+  draw<const Name extends Parameters<Streams["draw"]>>(
+    this: void,
+    ...name: Name
+  ): [Variable<Name[number]>] extends [never]
+    ? SameForAll<`every member would get these bytes: write entropy(purpose, ${Field}). If that is meant, write entropy(purpose, { shared: true })`>
+    : RandomBytes;
+}
+
+/** The members of the union `Part` that are not string literals. */
+type Variable<Part> = Part extends string
+  ? Record<never, never> extends Record<Part, Part>
+    ? Part
+    : never
+  : Part;
+
+/** Takes the place of a stream, so that the compiler prints `_Sentence` where it is used. */
+interface SameForAll<_Sentence extends string> {
+  readonly "~hint": never;
 }

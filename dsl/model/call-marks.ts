@@ -5,6 +5,7 @@
  * computes its private inputs for the callee, or `"passed"` if the role supplies that function at
  * run time.
  */
+import type { EntropyForEach } from "./action.ts";
 
 /**
  * The markers of a call. `Each` is the family in `each`, or `never`. `Given` is the option
@@ -43,3 +44,8 @@ export type WithMember<Each> = [Each] extends [never]
       /** The device id of the member whose session this is. */
       readonly member: string;
     };
+
+/** `WithMember` for the function `inputs`, which also has `entropy`. */
+export type ForMember<Each> = [Each] extends [never]
+  ? unknown
+  : EntropyForEach<"member"> & WithMember<Each>;

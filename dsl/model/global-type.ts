@@ -102,6 +102,12 @@ export interface HeadType {
   readonly abort: AbortEvent;
   /** `"rerun"` if the header has `rerun: true`, and otherwise `never`. */
   readonly reruns: string;
+  /** True if the header has `sealed: true`. */
+  readonly sealed: boolean;
+  /** True if the header has `sealed: false`. */
+  readonly isReadable: boolean;
+  /** The options that oblige a `send` or `distribute` to give `sealed`: `schema` and `event` if it has a bystander. */
+  readonly exposing: string;
 }
 
 /** The names of the threshold keys in the header `H`. @tier internal */
@@ -184,7 +190,7 @@ interface Supplied<Defaults extends string> {
 /**
  * The header of one choreography. `Ones` and `Families` are its role names by kind, `Device` its
  * private inputs, and `Input` its params before parsing. `Defaults` has `"within"` if it has a
- * default deadline, and `"rerun"` if it has `rerun: true`.
+ * default deadline, `"rerun"` for `rerun: true`, `"seals"` for `sealed: true`, and `"readable"` for `sealed: false`.
  * @tier internal
  */
 export interface Head<
@@ -231,7 +237,19 @@ export interface Head<
   readonly common: CommonContext<Params, Participants<Ones, Families>>;
   readonly abort: Abort;
   readonly reruns: Defaults & "rerun";
+  readonly sealed: "seals" extends Defaults ? true : false;
+  readonly isReadable: "readable" extends Defaults ? true : false;
+  readonly exposing: [Defaults & ("seals" | "readable")] extends [never]
+    ? [Families | Third<Ones>] extends [never]
+      ? never
+      : "schema" | "event"
+    : never;
 }
+
+/** The members of the union `All` if it has at least three, and otherwise `never`. */
+type Third<All, First = All> = First extends unknown ? Second<Exclude<All, First>> : never;
+
+type Second<All, First = All> = First extends unknown ? Exclude<All, First> : never;
 
 /**
  * The header `H` with the threshold keys `Keys`, which every context then has. It wraps `Head`, so
@@ -270,6 +288,9 @@ export interface HeadWithKeys<H extends HeadType, Keys extends string> extends H
   readonly common: H["common"] & SharedKeys<Keys>;
   readonly abort: H["abort"];
   readonly reruns: H["reruns"];
+  readonly sealed: H["sealed"];
+  readonly isReadable: H["isReadable"];
+  readonly exposing: H["exposing"];
 }
 
 /**
@@ -294,6 +315,9 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly common: H["common"] & Turn;
   readonly abort: H["abort"];
   readonly reruns: H["reruns"];
+  readonly sealed: H["sealed"];
+  readonly isReadable: H["isReadable"];
+  readonly exposing: H["exposing"];
 }
 
 /**

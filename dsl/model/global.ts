@@ -39,6 +39,8 @@ interface Communication<Code> {
   readonly retry?: Code;
   /** A commit point: once it is sent, the steps that causally precede it are final. */
   readonly commits?: true;
+  /** Set if the step or the header has `sealed: false`, so that bystanders may read the payload. */
+  readonly isReadable?: true;
 }
 
 /** A message with one sender: a single-device role, or one member of a family. */
@@ -211,6 +213,8 @@ interface Nested<Code> {
   /** Maps each role of the callee to the caller's role that plays it. */
   readonly roles: Readonly<Record<string, string>>;
   readonly params: Code;
+  /** Set if the step or the header has `sealed: false`, so that bystanders may read the callee's payloads. */
+  readonly isReadable?: true;
 }
 
 /** A step that runs a nested choreography in its own session. @tier internal */

@@ -78,11 +78,14 @@ export interface Unsealed {
 }
 
 /**
- * The constraint on a step's event, looked up by the names of the step's options. With the option
- * `sealed`, any event is allowed. Without it, the event must hold no secret.
+ * The constraint on a step's event, looked up by the value of its `sealed`. A sealed step can carry
+ * any event, and another only one without a secret.
  * @tier internal
  */
-export type Carried = Record<string, ClearEvent> & { readonly sealed: unknown };
+export interface Carried {
+  readonly true: unknown;
+  readonly false: ClearEvent;
+}
 
 /**
  * A lookup table keyed by {@link Secrecy}: an error message for params that hold a secret, and no
@@ -96,10 +99,10 @@ export interface InParams {
 
 /**
  * `"secret"` if the output of a step's schema `S` can hold a secret and the step is not sealed, and
- * otherwise `string`. `Given` is the union of the step's option names.
+ * otherwise `string`.
  * @tier internal
  */
-export type SchemaSecrecy<S, Given = never> = "sealed" extends Given
+export type SchemaSecrecy<S, Sealed = false> = [Sealed] extends [true]
   ? string
   : S extends {
         readonly "~standard": { readonly types?: { readonly output: infer T } | undefined };

@@ -15,8 +15,8 @@
  * `Beside` or `Given` the names of a step's written options; for a call, `Beside` is the callee.
  * `Players` maps a callee's roles to the caller's.
  */
-import type { Accept, Addressee, Awaitable } from "../model/action.ts";
-import type { EachIn, PassingInputs, WithMember } from "../model/call-marks.ts";
+import type { Accept, Addressee, Awaitable, EachReceiver } from "../model/action.ts";
+import type { EachIn, ForMember, PassingInputs } from "../model/call-marks.ts";
 import type { AnyEvent, ByGroup, InputOf, PayloadOf } from "../model/event.ts";
 import type {
   ChoreographyType,
@@ -537,8 +537,8 @@ type CalleeEntry<S extends AnySite, P extends AnyRoleView> =
 interface InputsEntry<S extends AnySite, P extends AnyRoleView> {
   /** Computes this role's private inputs (`device`) for the called choreography. */
   readonly inputs: (
-    context: ValuesKnownTo<P["role"], S["step"]["label"], P["contract"]> &
-      WithMember<EachIn<At<S["step"], "given">>>,
+    context: ForMember<EachIn<At<S["step"], "given">>> &
+      ValuesKnownTo<P["role"], S["step"]["label"], P["contract"]>,
   ) => Awaitable<At<At<At<S["step"], "callee">, "own">, "device">>;
 }
 
@@ -628,7 +628,10 @@ export type ValuesKnownToReceiver<Role extends string, L, G> = {
 type ContextAt<Role extends string, L, G> =
   RoleView<G, Role> extends infer P extends AnyRoleView
     ? SiteAt<L, P> extends infer S extends AnySite
-      ? P["own"] & TurnAt<S["scope"], P> & InAnyBranch<FactsAt<S, P>> & AddressedIn<S["step"]>
+      ? AddressedIn<S["step"], P["contract"]> &
+          P["own"] &
+          TurnAt<S["scope"], P> &
+          InAnyBranch<FactsAt<S, P>>
       : never
     : never;
 
@@ -701,10 +704,15 @@ type LoopContextFor<Turn, Labels> = Turn extends { readonly last: infer Last }
   : Turn;
 
 /**
- * The field `to` if `Step` computes a separate payload for each receiver, and otherwise `unknown`.
+ * The field `to` if `Step` of `G` computes a separate payload for each receiver, and otherwise `unknown`.
+ * With several receivers, its `entropy` must precede the standard one in an intersection.
  */
-type AddressedIn<Step> = Step extends { readonly each: true } | { readonly verb: "distribute" }
-  ? Addressee
+type AddressedIn<Step, G> = Step extends { readonly each: true } | { readonly verb: "distribute" }
+  ? At<Step, "to"> extends At<Of<G, "head">, "ones">
+    ? Addressee
+    : "toOnly" extends At<Step, "given">
+      ? Addressee
+      : EachReceiver
   : unknown;
 
 /**

@@ -63,6 +63,8 @@ export const booking = choreography("booking", {
           by: "agent",
           to: "platform",
           schema: z.object({ euros }),
+          // The refund tells everybody the amount anyway, and so the history keeps it after the end.
+          sealed: false,
           within: "7d",
           onTimeout: "absent",
         }),

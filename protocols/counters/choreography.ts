@@ -24,6 +24,7 @@ export const count = choreography("count", {
   params: countParams,
   device: type<VotingDevice>(),
   rerun: true,
+  sealed: false,
   abort: events.AbortCount,
 })
   .rec("Try", { atMost: "tries" }, (b) =>

@@ -30,6 +30,7 @@ export const dkd = choreography("dkd", {
   params: type<AboutKey>(),
   device: type<DkdDevice>(),
   rerun: true,
+  sealed: false,
   abort: AbortDkdSession,
 })
   .broadcast("Initiate", {

@@ -21,6 +21,7 @@ export const genesis = choreography("genesis", {
   params: genesisParams,
   device: type<GenesisDevice>(),
   rerun: true,
+  sealed: false,
   abort: AbortGenesis,
 })
   .collect("Commit", {

@@ -18,6 +18,7 @@ export const link = choreography("link", {
   params: type<AboutKey>(),
   device: type<LinkDevice>(),
   rerun: true,
+  sealed: false,
   abort: AbortLink,
 })
   .broadcast("Ask", { by: "coordinator", event: AskForLink, payload: ask, within: 10 })

@@ -26,6 +26,7 @@ export const takeLock = choreography("take-lock", {
   params: lockParams,
   device: type<VotingDevice>(),
   rerun: true,
+  sealed: false,
   abort: events.AbortLocking,
 })
   .rec("Try", { atMost: "tries" }, (b) =>
@@ -94,6 +95,7 @@ export const giveLock = choreography("give-lock", {
   params: type<ReturnParams>(),
   device: type<VotingDevice>(),
   rerun: true,
+  sealed: false,
   abort: events.AbortLocking,
 })
   .broadcast("Release", {

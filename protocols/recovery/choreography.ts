@@ -23,6 +23,7 @@ export const recovery = choreography("recovery", {
   params: recoveryParams,
   device: type<RecoveryDevice>(),
   rerun: true,
+  sealed: false,
   abort: events.AbortRecovery,
 })
   .broadcast("Initiate", {
@@ -52,7 +53,7 @@ export const recovery = choreography("recovery", {
     }),
   })
   // Sent only to the guardians: the owner's old devices do not know the new ones, so no later step
-  // waits for them.
+  // waits for them. It holds only the hash of a public package, so it is not sealed.
   .distribute("Complete", {
     by: "seeker",
     to: "guardian",

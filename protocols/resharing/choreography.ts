@@ -34,6 +34,7 @@ export const resharing = choreography("resharing", {
   params: resharingParams,
   device: type<ResharingDevice>(),
   rerun: true,
+  sealed: false,
   abort: events.AbortResharing,
 })
   .broadcast("Propose", {
@@ -95,6 +96,7 @@ export const protectedResharing = choreography("protected-resharing", {
   params: protectedParams,
   device: type<ResharingDevice & VotingDevice>(),
   rerun: true,
+  sealed: false,
   abort: events.AbortResharing,
 })
   .acquire("Lock", {

@@ -19,6 +19,7 @@ export const rewrap = choreography("rewrap", {
   params: type<RewrapParams>(),
   device: type<RewrapDevice>(),
   rerun: true,
+  sealed: false,
   abort: AbortRewrap,
 })
   .broadcast("Name", { by: "keeper", event: NameKey, payload: name, within: 30 })

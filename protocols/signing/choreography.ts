@@ -27,6 +27,7 @@ export const signing = choreography("signing", {
   params: type<SigningParams>(),
   device: type<SigningDevice>(),
   rerun: true,
+  sealed: false,
   abort: events.AbortSigning,
 })
   .local("Approve", { at: "signer", action: approve })

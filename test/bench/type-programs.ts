@@ -99,6 +99,7 @@ function program(
     `  session: "${session}",`,
     "  params: type<Params>(),",
     "  abort: Abort,",
+    "  sealed: false,",
     "})",
     `  ${chain}`,
     `  .returns("${result}");`,

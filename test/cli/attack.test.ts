@@ -114,7 +114,7 @@ describe("aura attack, judging a private result", () => {
       .send("Echo", { by: "b", to: "a", schema: z.string(), payload: ({ Key }) => Key })
       .send("Back", { by: "a", to: "b", schema: z.string(), payload: ({ Echo }) => Echo, accept: () => accepted })
       .returns({ b: "Back" });`,
-    sum: `export const sum = choreography("sum", { roles: { a: many, b: one }, session: "Key* . Proof* . Sum", within: "1m" })
+    sum: `export const sum = choreography("sum", { roles: { a: many, b: one }, session: "Key* . Proof* . Sum", within: "1m", sealed: false })
       .distribute("Key", { by: "a", to: "b", atLeast: "all", schema: z.string(), payload: () => "right" })
       .distribute("Proof", { by: "a", to: "b", atLeast: 2, schema: z.int(), payload: () => 1,
         accept: (proof) => (BigInt(1) / BigInt(proof) === 1n ? accepted : rejected("BadProof", "not 1")) })

@@ -173,6 +173,30 @@ export const poll = choreography("poll", { roles: { chair: one, clerk: one }, se
     says: "poll.ts:10:14: step Ask: its payload holds a secret, and the step is not sealed. Use send or distribute with sealed: true. (AURA1830)",
   },
   {
+    code: "AURA1831",
+    name: "a send with bystanders",
+    path: "poll.ts",
+    text: `import { choreography, many, one } from "aura-choreography/dsl"; import { text } from "aura-choreography/runtime/schema";
+export const poll = choreography("poll", { roles: { chair: one, clerk: one, voter: many }, session: "Ask", within: 5 })
+  .send("Ask", { by: "chair", to: "voter", schema: text() })
+  .returns("nothing");`,
+    exit: 1,
+    says: "poll.ts:3:9: step Ask: 'clerk' and the other members of 'voter' can read this message to 'voter'. Add sealed: true. If they may read it, write sealed: false, here or in the header. (AURA1831)",
+  },
+  {
+    code: "AURA1832",
+    name: "a call with a bystander",
+    path: "poll.ts",
+    text: `import { choreography, one } from "aura-choreography/dsl"; import { text } from "aura-choreography/runtime/schema";
+export const rating = choreography("rating", { roles: { asker: one, rater: one }, session: "Score", within: 5 })
+  .broadcast("Score", { by: "rater", schema: text() }).returns("Score");
+export const poll = choreography("poll", { roles: { chair: one, clerk: one, guest: one }, session: "Rate", within: 5 })
+  .call("Rate", { choreography: rating, roles: { asker: "chair", rater: "clerk" }, params: () => ({}) })
+  .returns("nothing");`,
+    exit: 1,
+    says: "poll.ts:5:9: step Rate: 'guest' can read the message 'Score' of rating, from outside this call. Make that a send or distribute with sealed: true. If they may read it, add sealed: false here or to a header. (AURA1832)",
+  },
+  {
     code: "AURA1808",
     name: "turns that are counted by whoever hears of the last",
     path: "poll.ts",

@@ -224,7 +224,7 @@ export const idle = choreography("idle", {
   roles: { a: one, b: one, guest: one },
   session: "Tell",
   params: type<object>(),
-  abort: Abort,
+  abort: Abort, sealed: false,
 })
   .send("Tell", { by: "a", to: "b", event: Tell, payload: tell, within: 1 })
   .returns("nothing");

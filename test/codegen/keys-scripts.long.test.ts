@@ -30,7 +30,7 @@ export const unseal = choreography("unseal", {
   roles: { reader: one, holder: many },
   session: "Go . Part* . Sum . Own . Tell . Count . Nap . first ( Bid || Due ) . rec Loop { Step* . { More . Loop | Stop } }",
   keys: ["vault", "cold-vault"],
-  within: ({ keys }) => 100 * size(keys.vault),
+  within: ({ keys }) => 100 * size(keys.vault), sealed: false,
 })
   .broadcast("Go", { by: "reader", schema: z.int(), until: ({ keys }) => new Date(size(keys.vault)) })
   .collect("Part", {

@@ -100,7 +100,7 @@ describe("a caller", () => {
 
   it("is checked when it is loaded, too", () => {
     const start = (name: string, keys?: readonly string[]) =>
-      buildChain(name, { a: one }, "Go", undefined, 5, keys);
+      buildChain(name, { roles: { a: one }, session: "Go", within: 5, keys });
     const inner = start("inner", ["vault"]).broadcast("Go", { by: "a" }).returns("nothing");
     const options = { choreography: inner, roles: { a: "a" }, params: () => ({}) };
     const load = (keys?: readonly string[]) =>

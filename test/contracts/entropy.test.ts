@@ -1,8 +1,8 @@
-/** Which calls of `entropy` give the same bytes, and the warning if several members get them. */
-import { beforeEach, expect, it, vi } from "vitest";
+/** Which calls of `entropy` give the same bytes, and the error if several members would get them. */
+import { expect, it, onTestFinished, vi } from "vitest";
 import type { ActionContext, RandomBytes } from "../../dsl/index.ts";
-import { acrossCopies } from "../../dsl/support/across-copies.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
+import { Journal } from "../../runtime/session/journal/journal.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { deal } from "./dealing/generated/deal.protocol.ts";
 import { swap } from "./dealing/generated/swap.protocol.ts";
@@ -14,19 +14,9 @@ type Draw = (entropy: Entropy, member: string) => RandomBytes;
 const holder = ["x", "y", "z"];
 const participants = { dealer: "d", holder };
 const hex = (random: RandomBytes): string => toHex(random(16));
-let warnings: string[];
 
-beforeEach(() => {
-  warnings = [];
-  acrossCopies("warnings.1", new Set<string>()).clear();
-  const spy = vi.spyOn(process, "emitWarning");
-  spy.mockImplementation((text) => void warnings.push(String(text)));
-  return () => spy.mockRestore();
-});
-
-/** Returns the bytes that the dealer draws for each holder, and then in its next step. */
-async function dealt(draw: Draw): Promise<{ masks: string[]; later: string }> {
-  const drawn = { masks: [] as string[], later: "" };
+/** Has the dealer draw for each holder and then in its next step, and notes the bytes in `drawn`. */
+async function dealt(draw: Draw, drawn = { masks: [] as string[], later: "" }) {
   await fleet("d", ...holder).play(deal, {
     participants,
     actions: {
@@ -45,11 +35,36 @@ it.each<[string, Draw]>([
   ["nothing", (entropy) => entropy("mask")],
   ["a value that is the same for all", (entropy) => entropy("mask", "hunter2")],
   ["the receiver in another draw", (entropy, to) => (entropy("nonce", to), entropy("mask"))],
-])("warns once if a send to a family binds %s", async (_, draw) => {
-  expect(new Set((await dealt(draw)).masks).size).toBe(1);
-  expect(warnings).toEqual([
-    "deal: entropy gives the same bytes for several receivers of Mask, so they share any mask, nonce or key made from it. Write entropy(purpose, to) to separate them. If equal bytes are meant, as for the polynomial of a secret sharing, write entropy(purpose, { shared: true }).",
-  ]);
+])("fails before the second payload if a send to a family binds %s", async (_, draw) => {
+  const drawn = { masks: [], later: "" };
+  const error: unknown = await dealt(draw, drawn).catch((thrown: unknown) => thrown);
+  expect(drawn.masks).toHaveLength(1);
+  expect(String(error)).toContain(
+    "entropy would give the same bytes to several receivers, who would share any mask, nonce or key made from them. Write entropy(purpose, to). If equal bytes are meant, as for the polynomial of a secret sharing, write entropy(purpose, { shared: true })",
+  );
+  expect(String(error)).not.toContain("hunter2");
+});
+
+it("lets a role that 0.5 began, whose journal has no mark, finish with equal bytes", async () => {
+  const record = Reflect.get(Journal.prototype, "record");
+  const unmarked = vi.spyOn(Journal.prototype, "record");
+  unmarked.mockImplementation(function (this: Journal, key, entry) {
+    if (key !== "current rules") record.call(this, key, entry);
+  });
+  onTestFinished(() => unmarked.mockRestore());
+  const devices = fleet("d", ...holder);
+  const masks: string[] = [];
+  const Mask = vi.fn<(context: { entropy: Entropy }) => string | Promise<string>>();
+  Mask.mockImplementationOnce(() => new Promise(() => undefined));
+  Mask.mockImplementation(({ entropy }) => String(masks.push(hex(entropy("mask")))));
+  const { runs } = await devices.start(deal, {
+    participants,
+    actions: { dealer: { Mask }, holder: { Part: () => "" } },
+  });
+  await devices.skip("1s");
+  await devices.restart("d");
+  await runs.x.result;
+  expect(masks).toEqual([masks[0], masks[0], masks[0]]);
 });
 
 it.each<[string, Draw]>([
@@ -58,18 +73,18 @@ it.each<[string, Draw]>([
   ["in the purpose", (entropy, to) => entropy(`mask ${to}`)],
 ])("separates the receivers that are bound %s", async (_, draw) => {
   expect(new Set((await dealt(draw)).masks).size).toBe(3);
-  expect(warnings).toEqual([]);
 });
 
-it("keeps the bytes with shared: true, also for a later step, and does not warn", async () => {
+it("keeps the bytes with shared: true, also for a later step", async () => {
   const { masks, later } = await dealt((entropy) => entropy("mask", { shared: true }));
-  expect([masks, warnings]).toEqual([[later, later, later], []]);
+  expect(masks).toEqual([later, later, later]);
 });
 
-it.each<[number, number, Draw]>([
-  [6, 1, (entropy) => entropy("mask")],
-  [18, 0, (entropy, to) => entropy("mask", to)],
-])("draws %i streams in two iterations of a distribute", async (streams, warned, draw) => {
+it.each<[number, RegExp, Draw]>([
+  [3, /several receivers/, (entropy) => entropy("mask")],
+  [6, /cancel/i, (entropy) => entropy("mask", { shared: true })],
+  [18, /cancel/i, (entropy, to) => entropy("mask", to)],
+])("draws %i streams in two iterations of a distribute", async (streams, ending, draw) => {
   const masks = new Set<string>();
   const played = fleet(...holder).play(swap, {
     participants: { holder },
@@ -83,14 +98,11 @@ it.each<[number, number, Draw]>([
       },
     },
   });
-  await expect(played).rejects.toMatchObject({ reason: "Cancelled" });
-  expect([masks.size, warnings.length]).toEqual([streams, warned]);
+  await expect(played).rejects.toThrow(ending);
+  expect(masks.size).toBe(streams);
 });
 
-it.each<[number, readonly unknown[], Draw]>([
-  [1, [expect.stringMatching(/members of Visit.*entropy\(purpose, member\)/)], (e) => e("mask")],
-  [3, [], (entropy, member) => entropy("mask", member)],
-])("draws %i streams in the inputs of a call with each", async (streams, warned, draw) => {
+async function visited(draw: Draw) {
   const [outside, inside] = [new Set<string>(), new Set<string>()];
   await fleet("d", ...holder).play(visits, {
     participants,
@@ -103,5 +115,13 @@ it.each<[number, readonly unknown[], Draw]>([
       },
     },
   });
-  expect([outside.size, inside.size, warnings]).toEqual([streams, 3, warned]);
+  return [outside.size, inside.size];
+}
+
+it("needs the member in the inputs of a call with each", async () => {
+  await expect(visited((entropy) => entropy("mask"))).rejects.toThrow(
+    /several members.*entropy\(purpose, member\)/,
+  );
+  expect(await visited((entropy, member) => entropy("mask", member))).toEqual([3, 3]);
+  expect(await visited((entropy) => entropy("mask", { shared: true }))).toEqual([1, 3]);
 });

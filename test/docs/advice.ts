@@ -437,6 +437,17 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   ],
   AURA1809: ["correct the import"],
   AURA1830: ["Add sealed: true"],
+  AURA1831: [
+    "Add sealed: true",
+    ["write sealed: false, here", ['to: "clerk",', 'to: "clerk", sealed: false,']],
+    ["in the header", ['session: "Ask"', 'session: "Ask", sealed: false']],
+  ],
+  AURA1832: [
+    "Make that a send or distribute with sealed: true",
+    ["add sealed: false here", ["choreography: rating,", "choreography: rating, sealed: false,"]],
+    ["to a header", ['session: "Rate"', 'session: "Rate", sealed: false']],
+    ["to a header", ['session: "Score"', 'session: "Score", sealed: false']],
+  ],
   AURA1840: ["Name a key of your own"],
   AURA1841: ["a local step of one role"],
   AURA1842: ['Write keys: ["vault"] in the header'],

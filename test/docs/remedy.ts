@@ -76,6 +76,7 @@ const options: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     roles: "{ chair: one, clerk: one, voter: many }",
     params: "type<object>()",
     abort: "Abandoned",
+    sealed: "false",
   },
   broadcast: sent,
   send: sent,

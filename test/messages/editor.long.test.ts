@@ -10,7 +10,7 @@ const open = choreography("poll", {
   roles: { chair: one, clerk: one, voter: many },
   session: "Ask . Tell . { Yes . Count | No }",
   params: type<{ readonly rounds: number }>(),
-  abort: event("Abandoned", abortPayload, "device"),
+  abort: event("Abandoned", abortPayload, "device"), sealed: false,
 });
 `;
 const sent = "event: Said, payload: say, within: 5";

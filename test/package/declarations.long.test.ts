@@ -47,7 +47,7 @@ export const opened = choreography("sharing", {
   roles: { chair: one, member: many },
   session: "Share* . Pause . Seen . Late? . { Yes | No } . Vote{p ∈ member}(Shared) . End{chair}",
   params: type<{ quorum: number }>(),
-  abort: event("Left", abortPayload, "device"),
+  abort: event("Left", abortPayload, "device"), sealed: false,
 });
 export const begun = opened
   .distribute("Share", { by: "member", to: "member", atLeast: "quorum", ...shared })

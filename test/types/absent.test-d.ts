@@ -10,6 +10,7 @@ const head = {
   roles: { p: one, q: one, f: many, g: many },
   params: type<SurveyParams>(),
   abort: Abort,
+  sealed: false,
 } as const;
 const ask = { event: Ask, payload: () => ({ text: "" }), within } as const;
 const reply = { event: Reply, payload: () => ({ votes: 1 }), within } as const;

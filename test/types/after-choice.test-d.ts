@@ -7,6 +7,7 @@ const told = { by: "buyer", ...said } as const;
 const chosen = choreography("shared", {
   ...head,
   session: "{ Yes . Why . Note . Late | No . Why . Note . Late? | abort } . Use",
+  sealed: false,
 }).choice("Yes | No | abort", {
   by: "buyer",
   decide: () => "Yes",
@@ -45,7 +46,11 @@ chosen.local("Use", {
 
 const lock = { lock: "books", choreography: audit, params: () => ({ year: 1 }) } as const;
 const byBuyer = { ...lock, roles: { auditor: "buyer", checked: "seller" } } as const;
-const taken = choreography("held", { ...head, session: "Take . { Yes | No } . Give" })
+const taken = choreography("held", {
+  ...head,
+  session: "Take . { Yes | No } . Give",
+  sealed: false,
+})
   .acquire("Take", byBuyer)
   .choice("Yes | No", {
     by: "buyer",

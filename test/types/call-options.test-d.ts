@@ -24,6 +24,7 @@ const job = echo(z.number());
 const open = choreography("jobs", {
   roles: { a: one, v: many },
   session: "Mine . Job* . Sum",
+  sealed: false,
 }).local("Mine", {
   at: "v",
   action: () => 1,

@@ -12,6 +12,7 @@ const head = {
   roles: { p: one, q: one, f: many, g: many },
   params: type<SurveyParams>(),
   abort: Abort,
+  sealed: false,
 } as const;
 const all = { event: Ask, payload: () => ({ text: "" }), within, by: "p" } as const;
 
@@ -28,6 +29,7 @@ const pair = choreography("pair", {
   session: "Say",
   params: type<SurveyParams>(),
   abort: Abort,
+  sealed: false,
 })
   .broadcast("Say", { ...all, by: "a" })
   .returns("nothing");

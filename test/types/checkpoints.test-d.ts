@@ -3,7 +3,7 @@ import { expectError, expectType } from "tsd";
 import { choreography, many, one, type } from "../../dsl/index.ts";
 import { integer } from "../../runtime/schema.ts";
 
-const head = { roles: { a: one, b: one }, within: 9 };
+const head = { roles: { a: one, b: one }, within: 9, sealed: false };
 const send = { by: "a", to: "b" } as const;
 const once = choreography("once", { ...head, session: "rec X { A }" });
 declare const computed: number;
@@ -70,6 +70,7 @@ const locked = choreography("locked", {
   roles: { a: one, b: many },
   session: "Take . rec X { A } . Give",
   within: 9,
+  sealed: false,
 }).acquire("Take", {
   lock: "door",
   choreography: take,

@@ -15,6 +15,7 @@ const head = {
   roles: { p: one, q: one, r: one, f: many },
   params: type<SurveyParams>(),
   abort: Abort,
+  sealed: false,
 } as const;
 const all = { ...ask, by: "p" } as const;
 
@@ -217,7 +218,7 @@ expectError(
 );
 
 // An abort asks nothing of who waits next; who would act, or return, is told of it.
-const pair = { ...head, roles: { p: one, q: one, r: one } } as const;
+const pair = { ...head, roles: { p: one, q: one, r: one }, sealed: false } as const;
 const paid = choreography("paid", { ...pair, session: "{ Pay . Ship | Refuse . abort }" });
 const refuse = { by: "p", reason: "no", within } as const;
 const pay = { ...ask, by: "p", to: "q" } as const;

@@ -20,7 +20,7 @@ expectError(required.local("Pay", { at: "a", action: () => 1, commits: true }));
 expectError(required.broadcast("Pay", { by: "a", commits: false }));
 
 // A callee commits only if the session cannot continue without it.
-const solo = { roles: { a: one, b: one }, within: 9, session: "Pay" } as const;
+const solo = { roles: { a: one, b: one }, within: 9, session: "Pay", sealed: false } as const;
 const pay = choreography("pay", solo)
   .broadcast("Pay", { by: "a", commits: true })
   .returns("nothing");

@@ -19,18 +19,21 @@ import { sale } from "../contracts/shop/generated/sale.protocol.ts";
 // What a contract may leave out, and what it may not.
 const roles = { a: one, b: one };
 const timed = choreography("timed", { roles, session: "Say", within: "10s" });
-const untimed = choreography("untimed", { roles, session: "Say" });
+const untimed = choreography("untimed", { roles, session: "Say", sealed: false });
 const Said = event("Said", z.string(), "device");
 const say = { by: "a", to: "b" } as const;
 timed.send("Say", say);
-choreography("quiet", { roles, session: "Say", within: "10s", rerun: false }).send("Say", say);
+choreography("quiet", { roles, session: "Say", within: "10s", rerun: false, sealed: false }).send(
+  "Say",
+  say,
+);
 expectError(choreography("quiet", { roles, session: "Say", rerun: "never" }));
 expectError(choreography("unstated", { roles, session: "Say", device: type<{ n: number }>() }));
 for (const rerun of [true, false] as const)
   choreography("stated", { roles, session: "Say", device: type<{ n: number }>(), rerun });
 
 const computing = choreography("computing", { roles, session: "Make" });
-const rerunning = choreography("rerunning", { roles, session: "Make", rerun: true });
+const rerunning = choreography("rerunning", { roles, session: "Make", rerun: true, sealed: false });
 type Row = { at: Date; bytes: Uint8Array; tags: Set<string>; lines: Map<string, { n: bigint }[]> };
 computing.local("Make", { at: "a", result: type<Row | undefined>() });
 computing.local("Make", { at: "a", result: type<unknown>() });
@@ -57,7 +60,12 @@ expectError(timed.local("Say", { at: "a" }));
 expectError(timed.local("Say", { at: everyone, result: type<string>() }));
 expectError(choreography("slow", { roles, session: "Say", within: "soon" }));
 expectError(choreography("misspelt", { roles, session: "Say", witin: "10s" }));
-const forked = choreography("forked", { roles, session: "{ Yes | No } . After", within: "10s" });
+const forked = choreography("forked", {
+  roles,
+  session: "{ Yes | No } . After",
+  within: "10s",
+  sealed: false,
+});
 expectError(
   forked.choice("Yes | No", {
     by: everyone,

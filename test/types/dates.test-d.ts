@@ -4,7 +4,7 @@ import { z } from "zod";
 import { choreography, many, one } from "../../dsl/index.ts";
 
 const roles = { a: one, b: one, c: one, d: many };
-const head = { roles, params: z.object({ end: z.date() }), within: 9 };
+const head = { roles, params: z.object({ end: z.date() }), within: 9, sealed: false };
 const date = z.date();
 const end = ({ params }: { readonly params: { readonly end: Date } }) => params.end;
 

@@ -123,7 +123,7 @@ for (const entry of await service.history("id")) {
 }
 
 // No function that all devices compute reads a View, although a primitive has no mark.
-const head = { roles, within: 5 };
+const head = { roles, within: 5, sealed: false };
 const name = { schema: z.string() };
 const viewed = choreography("viewed", { ...head, session: "Sure . Maybe? . Look . Next" })
   .broadcast("Sure", { ...by, ...name })

@@ -15,7 +15,7 @@ declare function held(key: HeldKey): number;
 declare function generated<G>(choreography: G): ProtocolOf<G>;
 
 const roles = { reader: one, holder: many };
-const head = { roles, session: "Go", within: "1m" } as const;
+const head = { roles, session: "Go", within: "1m", sealed: false } as const;
 const go = { by: "reader", schema: z.int() } as const;
 
 // The header takes distinct literals that are valid names, and not reserved.
@@ -78,6 +78,7 @@ choreography("all", {
   keys: ["vault", "spare"],
   params: z.object({ n: z.int() }),
   within: ({ keys, params }) => shared(keys.vault, params.n),
+  sealed: false,
 })
   .broadcast("Go", {
     ...go,

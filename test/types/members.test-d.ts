@@ -26,7 +26,7 @@ choreography("majority", {
 });
 
 // A member that gets no event has no value.
-const key = choreography("key", { roles, session: "Key . Use", within: 5 });
+const key = choreography("key", { roles, session: "Key . Use", within: 5, sealed: false });
 key.send("Key", { ...ask, by: "chair", to: "node" }).local("Use", {
   at: "node",
   action: ({ Key }) => (expectType<View<Question>>(Key), 1),
@@ -60,7 +60,7 @@ expectError(lead.broadcast("Lead", { ...ask, by: "chair", onTimeout: "absent", f
 expectError(key.broadcast("Key", { ...ask, by: "node", only, failover: true }));
 
 // A family decides through one member, which reads its own values.
-const vote = choreography("vote", { roles, session: "{ Yes | No }", within: 5 });
+const vote = choreography("vote", { roles, session: "{ Yes | No }", within: 5, sealed: false });
 vote.choice("Yes | No", {
   by: "node",
   only,
@@ -97,7 +97,7 @@ told.local("Use", { at: "chair", action: ({ Key }) => (expectType<View<Question>
 expectError(told.local("Use", { at: everyone, action: ({ Key }) => Key }));
 const toAll = key.send("Key", { ...ask, by: "chair", to: "node" });
 expectError(toAll.local("Use", { at: "chair", action: ({ Key }) => Key }));
-choreography("late", { roles, session: "Key? . Use", within: 5 })
+choreography("late", { roles, session: "Key? . Use", within: 5, sealed: false })
   .send("Key", { ...ask, by: "chair", to: "node", toOnly: only, onTimeout: "absent" })
   .local("Use", {
     at: "chair",
@@ -112,10 +112,14 @@ export const chair: RoleActions<ProtocolOf<typeof contract>, "chair"> = {
   Use: ({ Key }) => (expectType<View<Question>>(Key), Key.text),
 };
 // Of a family, only one member sent it.
-const across = choreography("across", { roles: { a: many, b: many }, session: "Key . Use" });
+const across = choreography("across", {
+  roles: { a: many, b: many },
+  session: "Key . Use",
+  sealed: false,
+});
 const hop = across.send("Key", { ...ask, by: "a", only, to: "b", toOnly: only, within: 5 });
 expectError(hop.local("Use", { at: "a", action: ({ Key }) => Key }));
-choreography("kept", { roles, session: "Made . Key . Use", within: 5 })
+choreography("kept", { roles, session: "Made . Key . Use", within: 5, sealed: false })
   .local("Made", { at: "chair", action: (): Question => ({ text: "" }) })
   .send("Key", { event: Ask, by: "chair", to: "node", toOnly: only, payload: ({ Made }) => Made })
   .local("Use", { at: "chair", action: ({ Made }) => (expectType<string>(Made.text), 1) });

@@ -7,7 +7,7 @@ import { ask, connect } from "../../hosts/client/index.ts";
 import { serve } from "../../hosts/server/index.ts";
 import { withVersions } from "../../runtime/index.ts";
 
-const head = { roles: { a: one, b: one }, within: "1m" } as const;
+const head = { roles: { a: one, b: one }, within: "1m", sealed: false } as const;
 
 // An empty message takes an action or `ask`, and needs neither.
 const riding = choreography("ride", { ...head, session: "Request . Cancel?" })

@@ -74,7 +74,7 @@ expectType<"no step can follow 'abort': remove the later steps, or move them bef
   fault("abort{a → b}"),
 );
 
-const trio = { ...head, roles: { a: one, b: one, c: one, f: many } } as const;
+const trio = { ...head, roles: { a: one, b: one, c: one, f: many }, sealed: false } as const;
 const say = { event: Abort, payload: () => ({ reason: "", blamed: [] }), within } as const;
 const said = choreography("said", { ...trio, session: "A{a → b} . B{a} . C{b}" });
 const sent = said.send("A", { ...say, by: "a", to: "b" });

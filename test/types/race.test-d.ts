@@ -3,7 +3,7 @@ import { expectAssignable, expectError } from "tsd";
 import { z } from "zod";
 import { choreography, everyone, many, one } from "../../dsl/index.ts";
 
-const head = { roles: { a: one, b: one, c: one, d: many }, within: 9 };
+const head = { roles: { a: one, b: one, c: one, d: many }, within: 9, sealed: false };
 const race = choreography("race", { ...head, session: "first ( A || B ) . C" });
 const plain = choreography("plain", { ...head, session: "( A || B )" });
 const locked = choreography("locked", { ...head, session: "first ( A . C || B )" });

@@ -17,7 +17,7 @@ import type { Answer } from "./events.ts";
 type ResultIn<P> = P extends { readonly "~types"?: { readonly result: infer R } } ? R : never;
 declare function resultOf<G>(choreography: G): ResultIn<ProtocolOf<G>>;
 
-const head = { roles: { p: one, q: one, f: many }, within: 1 } as const;
+const head = { roles: { p: one, q: one, f: many }, within: 1, sealed: false } as const;
 const open = choreography("open", { ...head, session: "A . B . C*" }).send("A", {
   by: "p",
   to: "q",
@@ -48,6 +48,7 @@ const caller = choreography("caller", {
   roles: { x: one, y: one, z: many },
   session: "In . Out",
   within: 1,
+  sealed: false,
 });
 const mapping = {
   choreography: callee,

@@ -38,7 +38,12 @@ expectAssignable<InputOf<typeof Zod>>({ length: box, more: [] });
 expectNotAssignable<InputOf<typeof Zod>>({ length: 3, more: [] });
 
 const single = choreography("s", { roles: { a: one, b: one }, session: "Pin . Next", within: 5 });
-const family = choreography("f", { roles: { a: one, m: many }, session: "Pin*", within: 5 });
+const family = choreography("f", {
+  roles: { a: one, m: many },
+  session: "Pin*",
+  within: 5,
+  sealed: false,
+});
 const told = single.send("Pin", { by: "a", to: "b", event: Pin, sealed: true });
 family.distribute("Pin", { by: "m", to: "m", schema: secret(text()), atLeast: 2, sealed: true });
 
@@ -70,6 +75,7 @@ const callee = choreography("c", {
   session: "A",
   params: record({ pin: text() }),
   within: 5,
+  sealed: false,
 })
   .broadcast("A", { by: "x" })
   .returns("nothing");

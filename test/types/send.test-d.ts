@@ -12,6 +12,7 @@ const open = choreography("letters", {
   session: "Draft . Review . Print",
   params: type<SurveyParams>(),
   abort: Abort,
+  sealed: false,
 });
 const draft = { event: Ask, payload: () => ({ text: "" }), within: 1 } as const;
 const review = { event: Reply, payload: () => ({ votes: 1 }), within: 1 } as const;
@@ -106,9 +107,8 @@ expectAssignable<Open<"author">>(written);
 expectNotAssignable<Open<"author">>({ ...written, sealedTo: "editor" } as const);
 expectNotAssignable<Open<"editor">>({ ...awaited, within: 1, sealed: true } as const);
 
-// Only a send is sealed, and only wholly.
+// Only a send is sealed.
 expectError(open.broadcast("Draft", { ...draft, by: "author", sealed: true }));
-expectError(open.send("Draft", { ...draft, by: "author", to: "editor", sealed: false }));
 
 // Of a family, one member writes: 'only' names it, from what all agree on.
 const spoken = choreography("speaking", {

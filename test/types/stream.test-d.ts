@@ -2,7 +2,7 @@
 import { expectError, expectType } from "tsd";
 import { choreography, one } from "../../dsl/index.ts";
 
-const head = { roles: { a: one, b: one }, within: 9 };
+const head = { roles: { a: one, b: one }, within: 9, sealed: false };
 const endless = choreography("endless", { ...head, session: "rec X { A . X }" });
 const send = { by: "a", to: "b" } as const;
 

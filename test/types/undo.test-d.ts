@@ -10,6 +10,7 @@ const head = {
   device: type<{ id: string }>(),
   rerun: true,
   within: 9,
+  sealed: false,
 };
 
 const two = choreography("two", { ...head, session: "Hold . Ask . Later" }).local("Hold", {

@@ -47,7 +47,13 @@ const participants = { a: "a", b: "b" } as const;
 agent.start(protocol, { participants, params: { n: "5" } });
 expectError(agent.start(protocol, { participants, params: { n: 5 } }));
 expectType<number | undefined>(agent.invitations(protocol).now().at(0)?.session.params.n);
-const caller = choreography("q", { roles, session: "Sub", params: type<object>(), abort });
+const caller = choreography("q", {
+  roles,
+  session: "Sub",
+  params: type<object>(),
+  abort,
+  sealed: false,
+});
 caller.call("Sub", { choreography: p, roles: participants, params: () => ({ n: "5" }) });
 expectError(caller.call("Sub", { choreography: p, roles: participants, params: () => ({ n: 5 }) }));
 

@@ -1,6 +1,6 @@
 /**
  * Pairwise secrets. The `Share` action runs once for each receiver, which it gets as `to`. Only that receiver can
- * decrypt the message. Draw its randomness with `entropy("mask", to)`: without `to`, all receivers get the same bytes.
+ * decrypt the message. Draw its randomness with `entropy("mask", to)`.
  */
 import { choreography, many } from "aura-choreography/dsl";
 import * as z from "zod";

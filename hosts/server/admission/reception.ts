@@ -125,8 +125,6 @@ export class Reception {
       authenticate(this.#context, this.#logins, request, frame),
     );
     if ("code" in admitted) return admitted;
-    if (admitted.room !== undefined)
-      this.#context.unsealed.warn(admitted.protocol, frame.roles, true);
     const { token: tokens, owner: owners, room: rooms } = this.#queues;
     const isLimited = this.#context.limits.sessionsPerUser < Infinity;
     return tokens.take(token, () =>

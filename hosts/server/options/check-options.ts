@@ -27,7 +27,6 @@ import { sizesOf } from "../state/room-sizes.ts";
 import type { GivenSettings, Settings } from "./serve-options.ts";
 import { mayHaveEffects, servedScripts } from "./served-scripts.ts";
 import type { ServiceContext } from "./context.ts";
-import { UnsealedSteps } from "./unsealed-steps.ts";
 import { requireHttpServer } from "../http/upgrades.ts";
 
 /**
@@ -72,13 +71,6 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
   if (settings.families !== undefined && typeof settings.families !== "function")
     sizesOf(served, clientRoles, settings.families);
   const time = inSeconds(settings.time ?? wallClock({ epochMs: 1000 }));
-  const unsealed = new UnsealedSteps(served);
-  for (const version of versionsOf(served)) {
-    const others = Object.keys(version.roles).filter((role) => !roles.includes(role));
-    // Warn about unencrypted messages that a client which plays all other roles can read. The
-    // clients of a room are checked when they enter.
-    if (others.length > 0) unsealed.warn(version, others, false);
-  }
   const seconds = durationsInSeconds(settings, time);
   const limits = resolveLimits(settings);
   const storage = checkedStorage([...boundScripts.values()].flat(), options);
@@ -91,7 +83,6 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
     reporter: new Reporter(settings),
     storage,
     origins: new Origins(settings.origins),
-    unsealed,
     limits,
     seconds,
     hasEffects: (version) =>

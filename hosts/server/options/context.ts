@@ -5,7 +5,6 @@ import type { StorageChoice } from "../../wire/storage-choice.ts";
 import type { Origins } from "./origins.ts";
 import type { Reporter } from "./reporter.ts";
 import type { ServeLimits, Settings } from "./serve-options.ts";
-import type { UnsealedSteps } from "./unsealed-steps.ts";
 
 export const DEFAULT_RETENTION_SECONDS: number = 30 * 86_400;
 
@@ -21,8 +20,6 @@ export interface ServiceContext {
   readonly storage: StorageChoice;
   /** Decides which web origins may connect. */
   readonly origins: Origins;
-  /** Warns about unencrypted messages that a client can read although they are not sent to it. */
-  readonly unsealed: UnsealedSteps;
   readonly limits: Required<ServeLimits>;
   /**
    * The service's durations. `handshake`, `close` and `room` are the options `handshakeTimeout`,

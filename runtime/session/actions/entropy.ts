@@ -2,12 +2,12 @@
  * Builds the `entropy` of an action's context. A stream does not depend on the step, so that a later
  * step can draw a nonce again, nor on the receiver, so that all shares can lie on one polynomial.
  */
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ActionContext } from "../../../dsl/model/action.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Instruction, Knowledge } from "../../interpreter/instruction.ts";
-import { warnOnce } from "../../warning.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 type Entropy = ActionContext<unknown, unknown>["entropy"];
@@ -54,7 +54,8 @@ export function entropyOf(env: RoleEnv, turns: Knowledge["turns"], member?: Memb
         ? ["aura/session/entropy/v1", session.id, script.role]
         : ["aura/session/entropy/turn/v1", session.id, script.role, iteration];
     const stream = secret.derive(...scope, ...name);
-    if (member !== undefined && !isShared) warnOfReuse(env, member, iteration, name);
+    if (member !== undefined && !isShared && secret.hasCurrentRules)
+      refuseReuse(env, member, iteration, name);
     return stream;
   };
 }
@@ -64,8 +65,8 @@ function isBound(given: Parameters<Entropy>[1]): given is string | Uint8Array {
   return typeof given !== "object" || !("shared" in given);
 }
 
-/** Warns if the step has drawn this stream for another member. The text omits the stream's name, which may be secret. */
-function warnOfReuse(
+/** Throws if the step has drawn this stream for another member. The text omits the stream's name, which may be secret. */
+function refuseReuse(
   env: RoleEnv,
   { step, field, id }: MemberDraw,
   iteration: string,
@@ -77,10 +78,12 @@ function warnOfReuse(
   const key = toHex(labelled("aura/session/entropy/name/v1", ...name));
   if (getOrMake(members, key, () => id) === id) return;
   const whom = field === "to" ? "receivers" : "members";
-  warnOnce(
-    `${env.script.protocol}: entropy gives the same bytes for several ${whom} of ${step}, so they share any mask, nonce or key made from it. ` +
-      `Write entropy(purpose, ${field}) to separate them. If equal bytes are meant, as for the polynomial of a secret sharing, write entropy(purpose, { shared: true }).`,
-  );
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `entropy would give the same bytes to several ${whom}, who would share any mask, nonce or key made from them`,
+    todo: `Write entropy(purpose, ${field}). If equal bytes are meant, as for the polynomial of a secret sharing, write entropy(purpose, { shared: true })`,
+    where: { protocol: env.script.protocol, step },
+  });
 }
 
 /**

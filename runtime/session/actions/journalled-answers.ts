@@ -112,7 +112,7 @@ export function requirePlain(
 ): void {
   const kind = kindOf(env, step);
   if (typeof snapshot === "string" || kind === "repeatable") return;
-  if (kind === "action" && (reruns(env) || !env.secret.needsPlainAnswers)) return;
+  if (kind === "action" && (reruns(env) || !env.secret.hasCurrentRules)) return;
   const orRerun =
     ". If the action is safe to repeat, you can write rerun: true in the header instead";
   throw new ProtocolError({

@@ -58,7 +58,7 @@ export class Calls {
 
   constructor(env: RoleEnv, caller: Calls | undefined) {
     this.locks = caller?.locks ?? new SessionLocks();
-    this.sealedParams = new SealedParams(env.script, env.call?.hasSealedParams ?? false);
+    this.sealedParams = new SealedParams(env);
     this.gate = lockGate(env);
     this.#env = env;
   }

@@ -1,27 +1,25 @@
 /**
  * Keeps sealed values (those encrypted to one device) out of a call's `SessionOpened` record, which
  * normally lists its params. Every participant computes a call's params itself, so params derived
- * from a sealed value can be left off the ledger. Even a hash would let a reader test guesses.
+ * from a sealed value can be left off the ledger. Even a hash would let a reader test guesses. The value
+ * of a role's own `local` step, which a call of that role alone can read, counts as sealed too.
  */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { watchReads } from "../actions/reads.ts";
+import type { RoleSecret } from "../journal/secret.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 
 export class SealedParams {
-  readonly #script: Script;
-  readonly #hasSealedParams: boolean;
+  readonly #env: RoleEnv;
   #labels: ReadonlySet<string> | undefined;
   readonly #callsWithSealedParams = new Set<string>();
 
-  /**
-   * Starts tracking which of a script's calls have params that derive from an encrypted value.
-   * @param hasSealedParams true if this session's own params derive from a sealed value
-   */
-  constructor(script: Script, hasSealedParams: boolean) {
-    this.#script = script;
-    this.#hasSealedParams = hasSealedParams;
+  /** Starts tracking which of a role's calls have params that derive from a sealed value. */
+  constructor(env: RoleEnv) {
+    this.#env = env;
   }
 
   /**
@@ -29,7 +27,8 @@ export class SealedParams {
    * deterministic, so all players see the same reads.
    */
   track(call: string, params: Action): Action {
-    const labels = (this.#labels ??= sealedLabels(this.#script, this.#hasSealedParams));
+    const { script, call: site, secret } = this.#env;
+    const labels = (this.#labels ??= sealedLabels(script, site?.hasSealedParams ?? false, secret));
     this.#callsWithSealedParams.delete(call);
     if (labels.size === 0) return params;
     return (context: Facts) => {
@@ -48,7 +47,11 @@ export class SealedParams {
  * Returns the context fields that hold a sealed value, or the result of a step that had access to
  * one.
  */
-function sealedLabels(script: Script, hasSealedParams: boolean): ReadonlySet<string> {
+function sealedLabels(
+  script: Script,
+  hasSealedParams: boolean,
+  secret: RoleSecret,
+): ReadonlySet<string> {
   const labels = new Set(hasSealedParams ? ["params"] : []);
   const canReadSealed = (label: string, given: readonly string[] = [...labels]): boolean => {
     const loops = script.recursions?.filter(({ steps }) => steps.includes(label)) ?? [];
@@ -56,9 +59,14 @@ function sealedLabels(script: Script, hasSealedParams: boolean): ReadonlySet<str
     return ["params", ...given, ...last].some((each) => labels.has(each));
   };
   const isSealed = (node: ScriptNode): boolean => {
-    if (node.instruction === "Compute") return canReadSealed(node.label, node.given);
+    // A call's id depends on whether its params are withheld, so a role that 0.5 began must not change that.
+    if (node.instruction === "Compute")
+      return (
+        (node.given === undefined && secret.hasCurrentRules) ||
+        canReadSealed(node.label, node.given)
+      );
     if (node.instruction !== "RunSubProtocol") return "sealed" in node || "sealedTo" in node;
-    const inner = sealedLabels(node.script, canReadSealed(node.label, node.given));
+    const inner = sealedLabels(node.script, canReadSealed(node.label, node.given), secret);
     return scriptFacts(node.script).nodes.some(
       ({ instruction, label = "" }) => instruction === "Return" && inner.has(label),
     );

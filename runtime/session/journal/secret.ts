@@ -60,8 +60,8 @@ export interface RoleSecret {
   readonly isNew: boolean;
   /** True if the role has run before, even if its secret is gone. */
   readonly isResumed?: boolean;
-  /** False if 0.5 or an earlier release began the role, which then finishes under its rules for answers. */
-  readonly needsPlainAnswers: boolean;
+  /** False if 0.5 or an earlier release began the role, which then finishes under its rules for answers, `entropy` and calls' params. */
+  readonly hasCurrentRules: boolean;
   /** The device's private inputs. Once the role has acted, a restart restores the original ones. */
   readonly inputs: unknown;
   readonly journal: Journal;
@@ -103,8 +103,8 @@ const storedRole = record<StoredRole>({
  */
 const MAX_INLINE_INPUTS = 128 * 1024;
 const INPUTS = "inputs";
-/** The journal key that marks a role with `needsPlainAnswers`. */
-const PLAIN_ANSWERS = "plain answers";
+/** The journal key that marks a role with `hasCurrentRules`. */
+const CURRENT_RULES = "current rules";
 
 /** Creates the role's secret, or loads it after a restart. */
 export function* beginSecret(
@@ -141,27 +141,30 @@ export function* beginSecret(
     yield* save();
     return end;
   };
-  const isMarked = isNew && rulesFor(script).guardsActions && hasLocalStep(script);
+  const isMarked = isNew && rulesFor(script).guardsActions && dependsOnRules(script);
   if (!areInputsFixed) {
     const { snapshot, isWhole } = storedInputs(inputs);
     const isLong = snapshot !== undefined && snapshot.length > MAX_INLINE_INPUTS;
     saved = { version: FORMAT, secret, pauses, isWhole, ...(isLong ? {} : present({ snapshot })) };
     yield* save();
     if (isLong) journal.record(INPUTS, snapshot);
-    if (isMarked) journal.record(PLAIN_ANSWERS, "");
+    if (isMarked) journal.record(CURRENT_RULES, "");
     yield* journal.flush();
   }
   const derive: SecretStreams = isLost
     ? lostSecret(identity)
     : (...path) => deriveEntropy(secret, ...path);
   const requireJournal = isLost ? lostSecret(identity) : () => undefined;
-  const needsPlainAnswers = isMarked || journal.recovered(PLAIN_ANSWERS) !== undefined;
+  const hasCurrentRules = isMarked || journal.recovered(CURRENT_RULES) !== undefined;
   const isResumed = !isNew || hasWritten;
-  return { derive, isNew, isResumed, needsPlainAnswers, inputs, pause, journal, requireJournal };
+  return { derive, isNew, isResumed, hasCurrentRules, inputs, pause, journal, requireJournal };
 }
 
-function hasLocalStep(script: Script): boolean {
-  return scriptFacts(script).withCalled.some(({ instruction }) => instruction === "Compute");
+/** Returns true if a script has a `local` step, or a function that runs once for each member of a family. */
+function dependsOnRules(script: Script): boolean {
+  return scriptFacts(script).withCalled.some(
+    (node) => node.instruction === "Compute" || "toEach" in node || "each" in node,
+  );
 }
 
 function inputsIn(saved: StoredRole, journal: Journal): unknown {

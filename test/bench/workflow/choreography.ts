@@ -8,6 +8,7 @@ export const claim = choreography("claim", {
   session: "Approve . Payout . Settled . Done",
   params: z.object({ cents: z.int() }),
   within: "7d",
+  sealed: false,
 })
   .send("Approve", { by: "manager", to: "finance", schema: z.object({ note: z.string().min(1) }) })
   .send("Payout", { by: "finance", to: "provider", schema: z.int(), once: true })

@@ -7,6 +7,7 @@ export const expense = choreography("expense", {
   session: "Approve . Payout . Settled . Done",
   params: z.object({ purpose: z.string() }),
   within: "7d",
+  sealed: false,
 })
   .send("Approve", { by: "manager", to: "finance", schema: z.object({ note: z.string() }) })
   .send("Payout", { by: "finance", to: "provider" })

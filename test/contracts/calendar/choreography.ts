@@ -35,6 +35,7 @@ export const watching = choreography("watching", {
 export const closing = choreography("closing", {
   roles: { notary: one, buyer: one, seller: one },
   session: "Offer . Accept",
+  sealed: false,
 })
   .send("Offer", { by: "buyer", to: "notary", schema: z.int(), within: "10m" })
   .send("Accept", { by: "seller", to: "notary", schema: z.int(), within: "10m" })

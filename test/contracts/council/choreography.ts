@@ -7,6 +7,7 @@ export const council = choreography("council", {
   roles: { chair: one, member: many, clerk: one },
   session: "Brief . Mind . Vote* . Remark* . Minutes . Tally",
   within: 20,
+  sealed: false,
 })
   .send("Brief", { by: "chair", to: "member", schema: z.string(), sealed: true })
   .local("Mind", { at: "member", result: z.boolean() })
@@ -27,6 +28,7 @@ export const survey = choreography("survey", {
   roles: { asker: one, reader: one, counter: one },
   session: "rec Round { Ask . { More . Round | Done . Count } }",
   within: 20,
+  sealed: false,
 })
   .rec("Round", { atMost: 5 }, (loop) =>
     loop.send("Ask", { by: "asker", to: "reader", schema: z.int() }).choice("More | Done", {

@@ -11,6 +11,7 @@ export const lodging = choreography("lodging", {
   session: "Accept . Cancel? . Stay . Done",
   params: dates,
   within: "7d",
+  sealed: false,
 })
   .broadcast("Accept", { by: "host", schema: z.boolean() })
   .send("Cancel", {
@@ -29,6 +30,7 @@ export const deposit = choreography("deposit", {
   roles: { guest: one, host: one, platform: one },
   session: "Terms . Notice . Pay . Done",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Terms", { by: "host", schema: z.object({ notice: z.date(), due: z.date() }) })
   .wait("Notice", { at: "guest", until: ({ Terms }) => Terms.notice })
@@ -125,6 +127,7 @@ export const reservation = choreography("reservation", {
   roles: { guest: one, host: one, platform: one },
   session: "first ( Accept . CheckIn || Cancel . Fee ) . Done",
   within: "1h",
+  sealed: false,
 })
   .parallel(
     "Accept || Cancel",
@@ -246,6 +249,7 @@ export const survey = choreography("survey", {
   session: "( Book || Rate? ) . Done",
   params: closing,
   within: "1h",
+  sealed: false,
 })
   .parallel("Book || Rate", {
     Book: (b) => b.send("Book", { by: "bank", to: "shop", schema: z.int() }),
@@ -267,6 +271,7 @@ export const invoice = choreography("invoice", {
   session: "Book . Pay . Done",
   params: closing,
   within: "1h",
+  sealed: false,
 })
   .broadcast("Book", { by: "bank", schema: z.int(), within: "30d" })
   .send("Pay", {
@@ -344,6 +349,7 @@ export const prepayment = choreography("prepayment", {
   session: "first ( Pay . CheckIn || Cancel ) . Done",
   params: dates,
   within: "1h",
+  sealed: false,
 })
   .parallel(
     "Pay || Cancel",

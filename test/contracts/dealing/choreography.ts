@@ -6,6 +6,7 @@ export const deal = choreography("deal", {
   roles: { dealer: one, holder: many },
   session: "Mask . Part* . Done",
   within: "1m",
+  sealed: false,
 })
   .send("Mask", { by: "dealer", to: "holder", schema: z.string(), sealed: true })
   .distribute("Part", { by: "holder", to: "dealer", schema: z.string(), atLeast: 2 })
@@ -16,6 +17,7 @@ export const swap = choreography("swap", {
   roles: { holder: many },
   session: "rec Round { Mask* . Round }",
   within: "1m",
+  sealed: false,
 })
   .rec("Round", { until: "cancelled" }, (loop) =>
     loop
@@ -36,6 +38,7 @@ export const visits = choreography("visits", {
   roles: { dealer: one, holder: many },
   session: "Visit*",
   within: "1m",
+  sealed: false,
 })
   .call("Visit", {
     choreography: tell,
@@ -64,6 +67,7 @@ export const tallies = choreography("tallies", {
   roles: { dealer: one, holder: many },
   session: "Ask*",
   within: "1m",
+  sealed: false,
 })
   .call("Ask", {
     choreography: tell,

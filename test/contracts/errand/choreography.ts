@@ -17,6 +17,7 @@ export const errand = choreography("errand", {
   session: "rec Try { Pause . Offer . { Busy . Try | Taken } } . Rest . Travel . Hand . Thanks",
   params: z.object({ tries: z.int(), distance: z.int() }),
   within: "10s",
+  sealed: false,
 })
   .rec("Try", { atMost: "tries" }, (loop) =>
     loop

@@ -27,6 +27,7 @@ export const lodging = choreography("lodging", {
   roles: { guest: one, host: one, cleaner: many },
   session: "Book . rec Nights { Stay . { More . Nights | Leave } } . Inspect* . Bill",
   within: "10m",
+  sealed: false,
 })
   .broadcast("Book", { by: "guest" })
   .rec("Nights", { atMost: 3 }, (nights) =>

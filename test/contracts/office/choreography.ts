@@ -7,6 +7,7 @@ export const expense = choreography("expense", {
   session: "Approve . Payout . Settled . Done",
   params: z.object({ cents: z.int(), currency: z.string().default("EUR") }),
   within: "7d",
+  sealed: false,
 })
   .send("Approve", {
     by: "manager",
@@ -97,6 +98,7 @@ export const tender = choreography("tender", {
   roles: { buyer: one, seller: many },
   session: "Quote*",
   within: "1d",
+  sealed: false,
 })
   .call("Quote", {
     choreography: quote,

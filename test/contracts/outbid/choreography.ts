@@ -14,6 +14,7 @@ export const outbid = choreography("outbid", {
   roles: { boss: one, buyer: one, seller: one },
   session: "rec Round { Go . first ( Stop || Ready . Deal . Report ) . { More . Round | Done } }",
   within: "1h",
+  sealed: false,
 })
   .rec("Round", { atMost: 4 }, (round) =>
     round
@@ -51,6 +52,7 @@ export const waver = choreography("waver", {
   session:
     "rec Round { Go . first ( Stop || Ready . { Buy . Deal | Pass } . Report ) . { More . Round | Done } }",
   within: "1h",
+  sealed: false,
 })
   .rec("Round", { atMost: 4 }, (round) =>
     round

@@ -35,6 +35,7 @@ export const waiver = choreography("waiver", {
   roles: { shop: one, provider: one, guest: one },
   session: "{ Bill . Paid | Gift . Grace . Waive }",
   within: "40d",
+  sealed: false,
 })
   .choice("Bill | Gift", {
     by: "shop",
@@ -260,6 +261,7 @@ export const audited = choreography("audited", {
   roles: { shop: one, risk: one, buyer: one },
   session: "Check . Ready . Review",
   within: "1d",
+  sealed: false,
 })
   .call("Check", {
     choreography: fraudCheck,

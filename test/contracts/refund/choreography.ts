@@ -8,6 +8,7 @@ export const refund = choreography("refund", {
     "Account . Budget . Review . Approve . Payout . rec Rest { Settled . { More . Rest | Done } }",
   params: record({ cents: integer() }),
   within: "7d",
+  sealed: false,
 })
   .send("Account", { by: "employee", to: "finance", schema: text(), sealed: true })
   .local("Budget", { at: "finance", result: type<string>() })

@@ -46,6 +46,7 @@ export const resale = choreography("resale", {
   roles: { market: one, seller: one, buyer: one, scout: many },
   session: "first ( Offer . Deal || Tip . Lead{any p in scout} || Closing ) . Report",
   within: "10m",
+  sealed: false,
 })
   .parallel(
     "Offer || Tip || Closing",
@@ -112,6 +113,7 @@ export const sourcing = choreography("sourcing", {
   roles: { buyer: one, mill: one, shop: many },
   session: "first ( first ( Direct || Retail{any p in shop} ) || Enough ) . Verdict",
   within: "10m",
+  sealed: false,
 })
   .parallel(
     "Direct || Enough",

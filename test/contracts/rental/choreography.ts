@@ -17,6 +17,7 @@ export const rental = choreography("rental", {
   roles: { guest: one, host: one, desk: one },
   session: "Ask . Note . Code . Pay . Stay",
   within: "7d",
+  sealed: false,
 })
   .broadcast("Ask", { by: "guest", schema: dateText })
   .send("Note", { by: "host", to: "desk", schema: z.string() })

@@ -8,6 +8,7 @@ export const handover = choreography("handover", {
   roles: { platform: one, guest: one, host: one },
   session: "Code . Door . Rate . Fee",
   within: "7d",
+  sealed: false,
 })
   .send("Code", { by: "host", to: "guest", schema: secret(z.string()), sealed: true })
   .local("Door", { at: "guest", result: type<string>() })
@@ -66,6 +67,7 @@ export const tender = choreography("tender", {
   roles: { buyer: one, seller: many },
   session: "Quotes*",
   within: "1m",
+  sealed: false,
 })
   .call("Quotes", {
     choreography: quote,

@@ -19,6 +19,7 @@ export const sale = choreography("sale", {
     "rec Haggle { Quote . { Counter . Haggle | Leave . abort | Order } } . Pay . ( Pack . Shipped || Thanks ) . Total",
   params: z.object({ item: z.string(), copies: z.int().default(1) }),
   within: "30s",
+  sealed: false,
 })
   .rec("Haggle", { atMost: 3, last: type<{ Counter: { cents: number } }>() }, (loop) =>
     loop

@@ -18,6 +18,7 @@ export const instrument = choreography("instrument", {
   }>(),
   rerun: true,
   abort: GaveUp,
+  sealed: false,
 })
   .send("Request", { by: "user", to: "agent", event: Done, payload: done, within: 10 })
   .choice("Grant | Refuse", {
@@ -155,6 +156,7 @@ export const scatterGather = choreography("scatter-gather", {
   device: type<{ readonly offer: number }>(),
   rerun: true,
   abort: GaveUp,
+  sealed: false,
 })
   .send("Ask", {
     by: "client",
@@ -190,6 +192,7 @@ export const saga = choreography("saga", {
   device: type<{ readonly free: number }>(),
   rerun: true,
   abort: GaveUp,
+  sealed: false,
 })
   .broadcast("Travel", {
     by: "traveller",

@@ -15,6 +15,7 @@ export const subscription = choreography("subscription", {
   device: type<{ readonly balance: number; readonly months: number }>(),
   rerun: true,
   abort: GaveUp,
+  sealed: false,
 })
   .broadcast("Subscribe", {
     by: "customer",
@@ -87,6 +88,7 @@ export const delivery = choreography("delivery", {
   device: type<{ readonly isHome: boolean }>(),
   rerun: true,
   abort: GaveUp,
+  sealed: false,
 })
   .broadcast("Lock", {
     by: "sender",

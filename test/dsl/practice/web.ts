@@ -113,6 +113,7 @@ export const deviceLogin = choreography("device-login", {
   device: type<{ readonly allows: (signal: AbortSignal) => boolean | Promise<boolean> }>(),
   rerun: true,
   abort: GaveUp,
+  sealed: false,
 })
   .send("Start", { by: "television", to: "server", event: Done, payload: done, within: 10 })
   .send("Code", {

@@ -72,7 +72,7 @@ class Writer {
     const name = this.#names.size === 0 ? "fuzz" : `sub${this.#names.size}`;
     this.#names.set(global, name);
     const roles = Object.entries(global.roles).map(([role, kind]) => `${role}: ${kind}`);
-    const head = `roles: { ${roles.join(", ")} }, session: ${quoted(global.session)}, within: 1000, device: type<{ text?: string }>(), rerun: true`;
+    const head = `roles: { ${roles.join(", ")} }, session: ${quoted(global.session)}, within: 1000, device: type<{ text?: string }>(), rerun: true, sealed: false`;
     const chain = `${this.#chain(global.steps)}\n.returns(${quoted(global.results ?? global.result ?? "nothing")})`;
     this.declarations.push(`export const ${name} = choreography("${name}", { ${head} })${chain};`);
     return name;

@@ -214,7 +214,7 @@ export function contractText(contract: Contract): string {
   const kinds = roles.map((role) => `${role}: ${role === FAMILY ? "many" : "one"}`).join(", ");
   const session = parts.map(([notation]) => notation).join(" . ");
   return [
-    `choreography("deal", { roles: { ${kinds} }, session: "${session}", within: "${WITHIN}s"${contract.reruns ? ", rerun: true" : ""} })`,
+    `choreography("deal", { roles: { ${kinds} }, session: "${session}", sealed: false, within: "${WITHIN}s"${contract.reruns ? ", rerun: true" : ""} })`,
     ...parts.map(([, call]) => call),
     `.returns("${resultStep(contract)?.label ?? "nothing"}")`,
   ].join("\n  ");

@@ -155,7 +155,7 @@ class ContractWriter {
   #choreography(name: string, roles: readonly string[], body: Part, result: string): string {
     const kinds = roles.map((role) => `${role}: ${role === FAMILY ? "many" : "one"}`).join(", ");
     const params = this.#calendar ? ", params: z.object({ first: z.date() })" : "";
-    const head = `roles: { ${kinds} }${params}, session: "${body.notation}", within: ${SECONDS.within}, device: type<object>(), rerun: ${this.#reruns}`;
+    const head = `roles: { ${kinds} }${params}, session: "${body.notation}", within: ${SECONDS.within}, device: type<object>(), rerun: ${this.#reruns}, sealed: false`;
     return `export const ${name} = choreography("${name}", { ${head} })${body.code}.returns("${result}");`;
   }
 

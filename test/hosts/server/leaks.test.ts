@@ -1,12 +1,8 @@
 /** What a server's log and its clients get to read. */
 import { format, inspect } from "node:util";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { withVersions } from "../../../runtime/index.ts";
 import { claim } from "../../contracts/claim/generated/claim.protocol.ts";
-import { vetted } from "../../contracts/claim/generated/vetted.protocol.ts";
-import { edited } from "../../runtime/scripts.ts";
 import { Cluster } from "./cluster.ts";
-import type { AnyProtocol } from "./cluster.ts";
 import { plainShop } from "./shop.ts";
 
 it("the callbacks' arguments are safe to log, and can still be read and copied", async () => {
@@ -76,51 +72,5 @@ describe("an onError", () => {
       throw full;
     };
     expect(await failingWith(report)).toEqual([locked, full]);
-  });
-});
-
-describe("serve warns of steps that a client can read without receiving them", () => {
-  const protocol = vetted as AnyProtocol;
-  const actions = {
-    shop: { Brief: () => "the brief" },
-    bank: { Risk: () => "the risk", Limit: () => "the limit", Rate: { Score: () => "the score" } },
-  };
-  const juror = { actions: { juror: { Vote: () => "yes" } } };
-
-  async function served(version = protocol, more = {}) {
-    const warnings: string[] = [];
-    const spy = vi.spyOn(process, "emitWarning").mockImplementation((text, options) => {
-      expect(options).toEqual({ code: "AURA_UNSEALED_STEP" });
-      warnings.push(String(text));
-    });
-    onTestFinished(() => spy.mockRestore());
-    return {
-      warnings,
-      cluster: await Cluster.of("memory", version, { role: ["shop", "bank"], actions, ...more }),
-    };
-  }
-
-  it("between its own roles and in their calls, unless they are sealed or empty", async () => {
-    const { cluster, warnings } = await served();
-    const { run } = cluster.connect({ role: ["customer", "juror"], ...juror });
-    await cluster.pass(20);
-    await run.result;
-    expect(warnings).toEqual([expect.stringContaining("at Risk, Rate.Score, because")]);
-    const receipt = JSON.stringify(await run.receipt());
-    expect(receipt).toContain("the risk");
-    expect(receipt).not.toContain("the limit");
-  });
-
-  it("in an earlier version", async () => {
-    const { warnings } = await served(withVersions(edited(protocol), protocol));
-    expect(warnings[1]).toMatch(/^vetted, version .* Risk.* stop serving it/);
-  });
-
-  it("to other clients of a room, once", async () => {
-    const { cluster, warnings } = await served(protocol, { families: { juror: 2 } });
-    for (const credential of ["bob", "cy"])
-      cluster.connect({ role: "juror", room: "court", credential, ...juror });
-    await cluster.pass();
-    expect(warnings.slice(1)).toEqual([expect.stringMatching(/plays juror .* at Brief, because/)]);
   });
 });

@@ -8,7 +8,7 @@ export const total = (cost: number, last: { Sum?: number }): number => cost + (l
 export const support = choreography("support", {
   roles: { user: one, desk: one, agent: many },
   session: "Owner . Greet{agent} . { Answer | Close } . { Urgent . Page . first ( Call || Late . abort ) | Calm . Queue } . rec Chat { Cost . Sum . first ( Pay || Due . abort ) . { More . Chat | Done } } . Bill",
-  within: "5m",
+  within: "5m", sealed: false,
 })
   .broadcast("Owner", { by: "user", schema: z.string() })
   .broadcast("Greet", { by: "agent", only: ({ Owner }) => Owner, schema: z.string() })

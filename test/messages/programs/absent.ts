@@ -2,7 +2,7 @@
 import { choreography } from "../../../dsl/index.ts";
 import { counted, head, said } from "../parts.ts";
 
-const open = choreography("absent", { ...head, session: "Ask? . Note" });
+const open = choreography("absent", { ...head, session: "Ask? . Note", sealed: false });
 const to = { by: "buyer", to: "seller" } as const;
 const late = { onTimeout: "absent" } as const;
 const asked = open.send("Ask", { ...to, ...said, ...late });
@@ -17,7 +17,7 @@ choreography("missing", { ...head, session: "Ask?" })
   .returns("Ask"); // mistake
 
 // To each of a family: it is told whom it is for, and nobody else knows it.
-const each = choreography("each", { ...head, session: "Deal . Swap* . Note" });
+const each = choreography("each", { ...head, session: "Deal . Swap* . Note", sealed: false });
 const deal = { by: "buyer", to: "witness", ...said } as const;
 const dealt = each.send("Deal", { ...deal, payload: ({ to: whom }) => ({ text: whom }) });
 const family = { by: "witness", to: "witness", ...counted, atLeast: 1 } as const;
@@ -29,7 +29,7 @@ dealt.send("Swap", { by: "buyer", to: "witness", ...said }); // mistake
 each.distribute("Deal", family); // mistake
 
 // A look is for an event before it, and gives what may be missing.
-const look = choreography("look", { ...head, session: "Ask . Think . Seen . Note" })
+const look = choreography("look", { ...head, session: "Ask . Think . Seen . Note", sealed: false })
   .broadcast("Ask", { by: "buyer", ...said })
   .local("Think", { at: "bank", action: () => 1 });
 const seen = look.check("Seen", { at: "bank", of: "Ask" });
@@ -44,7 +44,7 @@ look.wait("Seen", { at: "bank", epochs: "topic" }); // mistake
 look.wait("Seen", { at: "bank", epochs: 3 });
 
 // Results: of one branch, of two roles, of a family's members; there is none by that name.
-choreography("branch", { ...head, session: "{ Yes | No }" })
+choreography("branch", { ...head, session: "{ Yes | No }", sealed: false })
   .choice("Yes | No", {
     by: "buyer",
     decide: () => "Yes",

@@ -1,7 +1,7 @@
 /** Mistakes with `checkpointEvery`. */
 import { choreography, many, one, type } from "../../../dsl/index.ts";
 
-const head = { roles: { a: one, b: many }, within: 9 };
+const head = { roles: { a: one, b: many }, within: 9, sealed: false };
 const send = { by: "a", to: "b" } as const;
 declare const computed: number;
 

@@ -2,7 +2,7 @@
 import { choreography, everyone } from "../../../dsl/index.ts";
 import { counted, head, said } from "../parts.ts";
 
-const open = choreography("choosing", { ...head, session: "{ Accept . Pay | Reject } . Note" });
+const open = choreography("choosing", { ...head, session: "{ Accept . Pay | Reject } . Note", sealed: false });
 const to = { by: "buyer", to: "seller" } as const;
 const decide = () => "Accept" as const;
 
@@ -121,7 +121,7 @@ open
   .send("Note", { by: "bank", to: "witness", ...said })
   .returns("nothing"); // mistake
 
-const last = choreography("last", { ...head, session: "{ Accept . Pay | Reject }" });
+const last = choreography("last", { ...head, session: "{ Accept . Pay | Reject }", sealed: false });
 last
   .choice("Accept | Reject", { // mistake
     by: "buyer",
@@ -135,7 +135,7 @@ last
   .returns("nothing");
 
 // Who would act next is told of an abort; who waits next need not be.
-const givenUp = choreography("givenUp", { ...head, session: "{ Accept . Pay | Reject . abort }" });
+const givenUp = choreography("givenUp", { ...head, session: "{ Accept . Pay | Reject . abort }", sealed: false });
 const stop = { by: "buyer", reason: "too dear", within: 5 } as const;
 givenUp.choice("Accept | Reject", { // mistake
   by: "buyer",
@@ -149,7 +149,7 @@ givenUp.choice("Accept | Reject", { // mistake
   },
 });
 
-const two = choreography("two", { ...head, session: "{ Accept . Pay | Reject . Sorry }" });
+const two = choreography("two", { ...head, session: "{ Accept . Pay | Reject . Sorry }", sealed: false });
 two.choice("Accept | Reject", { // mistake
   by: "buyer",
   decide,
@@ -165,7 +165,7 @@ two.choice("Accept | Reject", { // mistake
   },
 });
 
-const twice = choreography("twice", { ...head, session: "{ Accept . Pay | Reject . Pay }" });
+const twice = choreography("twice", { ...head, session: "{ Accept . Pay | Reject . Pay }", sealed: false });
 twice.choice("Accept | Reject", { // mistake
   by: "buyer",
   decide,

@@ -1,7 +1,7 @@
 /** Mistakes with `commits`. */
 import { choreography, many, one } from "../../../dsl/index.ts";
 
-const head = { roles: { a: one, b: one, v: many }, within: 9 };
+const head = { roles: { a: one, b: one, v: many }, within: 9, sealed: false };
 const required = choreography("required", { ...head, session: "Pay" });
 const optional = choreography("optional", { ...head, session: "Pay?" });
 const quorum = choreography("quorum", { ...head, session: "Pay*" });

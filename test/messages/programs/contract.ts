@@ -5,7 +5,7 @@ import { choreography, everyone, one, type } from "../../../dsl/index.ts";
 const roles = { a: one, b: one };
 const timed = choreography("timed", { roles, session: "Say", within: "10s" });
 const untimed = choreography("untimed", { roles, session: "Say" });
-const forked = choreography("forked", { roles, session: "{ Yes | No }", within: "10s" });
+const forked = choreography("forked", { roles, session: "{ Yes | No }", within: "10s", sealed: false });
 
 untimed.send("Say", { by: "a", to: "b", schema: z.string() }); // mistake
 timed.send("Say", { by: "a", to: "b", payload: () => "hello" }); // mistake

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { choreography, many, one } from "../../../dsl/index.ts";
 
-const head = { roles: { a: one, b: one, c: one, d: many }, params: z.object({ end: z.date() }), within: 9 };
+const head = { roles: { a: one, b: one, c: one, d: many }, params: z.object({ end: z.date() }), within: 9, sealed: false };
 const sent = choreography("sent", { ...head, session: "Sent . Next" }).send("Sent", { by: "a", to: "b", schema: z.date() });
 const lead = choreography("lead", { ...head, session: "Lead?" });
 const race = choreography("race", { ...head, session: "first ( A || B )" });

@@ -4,7 +4,7 @@ import { accepted, choreography, everyone, many, one } from "../../../dsl/index.
 import type { HeldKey, PromptOf, ProtocolOf, RoleActions } from "../../../dsl/index.ts";
 import { withVersions } from "../../../runtime/index.ts";
 
-const head = { roles: { reader: one, holder: many }, session: "Go . Part*", within: "1m" } as const;
+const head = { roles: { reader: one, holder: many }, session: "Go . Part*", within: "1m", sealed: false } as const;
 const go = { by: "reader", schema: z.int() } as const;
 const part = { by: "holder", schema: z.int(), atLeast: "all" } as const;
 declare const names: string[];

@@ -9,7 +9,7 @@ const Abort = event("Abort", schema<AbortPayload>(), "device");
 const head = {
   roles: { app: one, server: one, crowd: many },
   params: type<object>(),
-  abort: Abort,
+  abort: Abort, sealed: false,
 } as const;
 const said = { event: Ask, payload: () => "", within: 1 };
 

@@ -2,7 +2,7 @@
 import { choreography, everyone, type } from "../../../dsl/index.ts";
 import { audit, head, said } from "../parts.ts";
 
-const open = choreography("calling", { ...head, session: "Audit . Note" });
+const open = choreography("calling", { ...head, session: "Audit . Note", sealed: false });
 const roles = { auditor: "bank", checked: "witness" } as const;
 const params = () => ({ year: 1999 });
 const call = { choreography: audit, roles, params } as const;
@@ -23,14 +23,14 @@ open.call("Audit", { ...call, roles: { auditor: "bank", checked: "bank" } }); //
 open.call("Audit", { ...call, params: () => ({ year: "1999" }) }); // mistake
 open.call("Audit", call).local("Note", { at: "buyer", action: ({ Audit }) => Audit }); // mistake
 open.call("Audit", { ...call, onAbort: "absent" }); // mistake
-const maybe = choreography("maybe", { ...head, session: "Audit? . Note" });
+const maybe = choreography("maybe", { ...head, session: "Audit? . Note", sealed: false });
 maybe.call("Audit", call); // mistake
 maybe
   .call("Audit", { ...call, onAbort: "absent" })
   .local("Note", { at: "bank", action: ({ Audit }) => Audit.length }); // mistake
 
 // A lock that is taken twice, given back without being held, or kept.
-const locks = choreography("locks", { ...head, session: "Take . Work . Give" });
+const locks = choreography("locks", { ...head, session: "Take . Work . Give", sealed: false });
 const lock = { ...call, lock: "money" } as const;
 const all = { by: "bank", ...said } as const;
 locks.acquire("Take", lock).broadcast("Work", all).release("Give", lock).returns("Work");
@@ -40,7 +40,7 @@ locks.acquire("Take", lock).broadcast("Work", all).release("Give", { ...lock, lo
 locks.acquire("Take", lock).broadcast("Work", all).broadcast("Give", all).returns("Work"); // mistake
 
 // Kept in one branch, at the end of a turn, or where the session aborts.
-choreography("branch", { ...head, session: "{ Yes . Take | No }" }).choice("Yes | No", { // mistake
+choreography("branch", { ...head, session: "{ Yes . Take | No }", sealed: false }).choice("Yes | No", { // mistake
   by: "bank",
   decide: () => "Yes",
   branches: {
@@ -48,7 +48,7 @@ choreography("branch", { ...head, session: "{ Yes . Take | No }" }).choice("Yes 
     No: (b) => b.broadcast("No", all),
   },
 });
-choreography("turn", { ...head, session: "rec Loop { Ask . Take . { More . Loop | Done } }" }).rec(
+choreography("turn", { ...head, session: "rec Loop { Ask . Take . { More . Loop | Done } }", sealed: false }).rec(
   "Loop",
   { atMost: 3 },
   (b) =>
@@ -64,40 +64,40 @@ choreography("turn", { ...head, session: "rec Loop { Ask . Take . { More . Loop 
         },
       }),
 );
-choreography("broke", { ...head, session: "Take . abort" })
+choreography("broke", { ...head, session: "Take . abort", sealed: false })
   .acquire("Take", lock)
   .abort("abort", { by: "bank", reason: "nobody pays", within: 1 }); // mistake
 
 // What is called takes a lock that is held here, or in another order; blocks use one side by side.
-const inner = choreography("inner", { ...head, session: "Take . Give" })
+const inner = choreography("inner", { ...head, session: "Take . Give", sealed: false })
   .acquire("Take", lock)
   .release("Give", lock)
   .returns("nothing");
 const play = { buyer: "buyer", seller: "seller", bank: "bank", witness: "witness" } as const;
 const topics = () => ({ rounds: 1, topic: "" });
 const nested = { choreography: inner, roles: play, params: topics } as const;
-const outer = choreography("outer", { ...head, session: "Take . Sub . Give . Gold . More" });
+const outer = choreography("outer", { ...head, session: "Take . Sub . Give . Gold . More", sealed: false });
 const gold = { ...call, lock: "gold" } as const;
 outer.acquire("Take", lock).call("Sub", nested); // mistake
 const free = outer.acquire("Take", gold).call("Sub", nested).release("Give", gold);
 free.acquire("Gold", lock).acquire("More", { ...call, lock: "gold" }); // mistake
-choreography("beside", { ...head, session: "( Sub || Other )" })
+choreography("beside", { ...head, session: "( Sub || Other )", sealed: false })
   .parallel("Sub || Other", { // mistake
     Sub: (b) => b.call("Sub", nested),
     Other: (b) => b.call("Other", nested),
   });
-choreography("agreed", { ...head, session: "Count . Audit" })
+choreography("agreed", { ...head, session: "Count . Audit", sealed: false })
   .local("Count", { at: everyone, action: () => 1999 })
   .call("Audit", { ...call, params: ({ Count }) => ({ year: Count }) })
   .returns("nothing");
 
 // What is called needs something on each device that is not declared here.
-const keyed = { ...head, device: type<{ readonly key: string; readonly name?: string }>(), rerun: true };
+const keyed = { ...head, device: type<{ readonly key: string; readonly name?: string }>(), rerun: true, sealed: false };
 const proof = choreography("proof", { ...keyed, session: "Prove" })
   .local("Prove", { at: "bank", action: ({ device }) => device.key })
   .returns("nothing");
 const prove = { choreography: proof, roles: play, params: topics } as const;
 choreography("proven", { ...keyed, session: "Sub" }).call("Sub", prove).returns("nothing");
-choreography("unproven", { ...head, session: "Sub" }).call("Sub", prove); // mistake
-choreography("misproven", { ...head, device: type<{ key: number }>(), rerun: true, session: "Sub" })
+choreography("unproven", { ...head, session: "Sub", sealed: false }).call("Sub", prove); // mistake
+choreography("misproven", { ...head, device: type<{ key: number }>(), rerun: true, session: "Sub", sealed: false })
   .acquire("Sub", { ...prove, lock: "proof" }); // mistake

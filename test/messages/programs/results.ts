@@ -2,7 +2,7 @@
 import { choreography, everyone } from "../../../dsl/index.ts";
 import { head, said } from "../parts.ts";
 
-const open = choreography("results", { ...head, session: "Ask . Think" }).send("Ask", {
+const open = choreography("results", { ...head, session: "Ask . Think", sealed: false }).send("Ask", {
   by: "buyer",
   to: "seller",
   ...said,
@@ -17,7 +17,7 @@ ended.returns({ guest: "Ask" }); // mistake
 ended.returns({}); // mistake
 open.returns({ seller: "Ask" }); // mistake
 
-const called = choreography("caller", { ...head, session: "Inner . Note" }).call("Inner", {
+const called = choreography("caller", { ...head, session: "Inner . Note", sealed: false }).call("Inner", {
   choreography: ended.returns({ seller: "Think" }),
   roles: { buyer: "buyer", seller: "seller", bank: "bank", witness: "witness" },
   params: ({ params }) => params,

@@ -12,7 +12,7 @@ const single = choreography("s", { roles: { a: one, b: one }, session: "Key . Ne
 single.broadcast("Key", { by: "a", event: Key }); // mistake
 single.send("Key", { by: "a", to: "b", schema: Pin }); // mistake
 
-const family = choreography("f", { roles: { a: one, m: many }, session: "Key*", within: 5 });
+const family = choreography("f", { roles: { a: one, m: many }, session: "Key*", within: 5, sealed: false });
 family.collect("Key", { by: "m", schema: Keys, atLeast: 2 }); // mistake
 family.distribute("Key", { by: "m", to: "a", event: Key, atLeast: 2 }); // mistake
 

@@ -13,7 +13,7 @@ const open = choreography("sending", {
   roles: { ann: one, ben: one, cas: one, crowd: many },
   session: "Hello . Relay",
   params: type<Params>(),
-  abort,
+  abort, sealed: false,
 });
 const payload = () => ({ packageHash: new Uint8Array(32) });
 const within = 1;

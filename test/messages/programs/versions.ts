@@ -4,7 +4,7 @@ import { choreography, one, type } from "../../../dsl/index.ts";
 import type { ProtocolOf, RoleActions } from "../../../dsl/index.ts";
 import { withVersions } from "../../../runtime/index.ts";
 
-const head = { roles: { a: one, b: one }, session: "Say", within: "10s" } as const;
+const head = { roles: { a: one, b: one }, session: "Say", within: "10s", sealed: false } as const;
 const open = { by: "a", to: "b", schema: z.string() } as const;
 const say = { ...open, payload: () => "" } as const;
 const passing = choreography("v", head).send("Say", open).returns("nothing");

@@ -12,6 +12,7 @@ export const trip = choreography("trip", {
       . Audit{chair: clerk, member: member}?`,
   params: type<object>(),
   abort: AbortTrip,
+  sealed: false,
 })
   .broadcast("Ask", {
     by: "agent",

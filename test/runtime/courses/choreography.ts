@@ -6,6 +6,7 @@ export const parcels = choreography("parcels", {
   roles: { shop: one, buyer: one, seller: one },
   session: "Fee . rec Next { { More . Ship . Next | Stop } }",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .rec("Next", /* @allow AURA1433 */ { atMost: 200 }, (loop) =>
@@ -46,6 +47,7 @@ export const rent = choreography("rent", {
   roles: { shop: one, buyer: one, seller: one },
   session: "Fee . rec Next { Pay . { More . Next | Stop } } . Done",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .rec("Next", { atMost: 3 }, (loop) =>
@@ -70,6 +72,7 @@ export const customs = choreography("customs", {
   roles: { shop: one, buyer: one, seller: one },
   session: "Fee . Route . { Papers | Home }",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .broadcast("Route", { by: "shop", schema: text() })
@@ -87,6 +90,7 @@ export const pledges = choreography("pledges", {
   roles: { shop: one, lead: one, guest: many },
   session: "Fee . rec Next { Pledge* . { More . Next | Stop } }",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .rec("Next", { atMost: 3 }, (loop) =>
@@ -107,6 +111,7 @@ export const split = choreography("split", {
   roles: { shop: one, lead: one, guest: many },
   session: "Fee . Pay*",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .call("Pay", {
@@ -123,6 +128,7 @@ export const gifts = choreography("gifts", {
   roles: { shop: one, lead: many, guest: many },
   session: "Fee . Gift*",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .distribute("Gift", { by: "guest", to: "lead", schema: text(), atLeast: 2 })
@@ -132,6 +138,7 @@ export const rising = choreography("rising", {
   roles: { shop: one, lead: one, guest: many },
   session: "Fee . rec Next { { Skip . Next | Last . Pledge* } }",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .rec("Next", { atMost: 2 }, (loop) =>
@@ -156,6 +163,7 @@ export const whisper = choreography("whisper", {
   roles: { shop: one, lead: one, guest: many },
   session: "Fee . Word",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .send("Word", { by: "guest", to: "guest", schema: text(), only: () => "cy", toOnly: () => "bob" })

@@ -52,6 +52,7 @@ export const separately = choreography("separately", {
   session: "Go . Ask*",
   keys: ["vault"],
   within: "1d",
+  sealed: false,
 })
   .broadcast("Go", { by: "reader" })
   .call("Ask", {

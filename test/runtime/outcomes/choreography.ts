@@ -6,6 +6,7 @@ export const order = choreography("order", {
   roles: { customer: one, bank: one, shop: one },
   session: "Pay . Paid . Ship",
   within: "1d",
+  sealed: false,
 })
   .send("Pay", { by: "customer", to: "bank", schema: text(), sealed: true })
   .send("Paid", { by: "bank", to: "shop", schema: text(), once: true })
@@ -16,6 +17,7 @@ export const claim = choreography("claim", {
   roles: { clerk: one, boss: one, bank: one },
   session: "Claim . Hold . { Query . Proof | Approve } . Done . Total",
   within: "3d",
+  sealed: false,
 })
   .broadcast("Claim", { by: "clerk", schema: text() })
   .broadcast("Hold", { by: "bank", schema: text(), once: true })
@@ -37,6 +39,7 @@ export const market = choreography("market", {
   roles: { host: one, buyer: one, seller: one },
   session: "Open . Pay . Ship",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Open", { by: "host" })
   .send("Pay", { by: "buyer", to: "seller", schema: text(), once: true })
@@ -59,6 +62,7 @@ export const tender = choreography("tender", {
   roles: { host: one, buyer: one, seller: many },
   session: "Open . Pay . Ship{any s ∈ seller}",
   within: "1d",
+  sealed: false,
 })
   .broadcast("Open", { by: "host" })
   .broadcast("Pay", { by: "buyer", schema: text(), once: true })
@@ -69,6 +73,7 @@ export const ticket = choreography("ticket", {
   roles: { customer: one, bank: one, shop: one },
   session: "Paid . Ship . Print",
   within: "1d",
+  sealed: false,
 })
   .send("Paid", { by: "bank", to: "shop", schema: text(), once: true })
   .send("Ship", { by: "shop", to: "customer", schema: text() })
@@ -79,6 +84,7 @@ export const swap = choreography("swap", {
   roles: { host: one, buyer: one, seller: one },
   session: "Open . Pay . Pack . Ship",
   within: "1m",
+  sealed: false,
 })
   .broadcast("Open", { by: "host" })
   .send("Pay", { by: "buyer", to: "seller", schema: text() })

@@ -145,7 +145,7 @@ it("takes such an answer in a role that 0.5 began, whose journal has no mark", a
   const record = Reflect.get(Journal.prototype, "record");
   const unmarked = vi.spyOn(Journal.prototype, "record");
   unmarked.mockImplementation(function (this: Journal, key, entry) {
-    if (key !== "plain answers") record.call(this, key, entry);
+    if (key !== "current rules") record.call(this, key, entry);
   });
   onTestFinished(() => unmarked.mockRestore());
   const Paid = ({ Hold }: { Hold: URL }) => Hold.href;

@@ -67,6 +67,7 @@ export const deal = choreography("deal", {
   roles: { guest: one, shop: one, provider: one },
   session: "Order . ${parts.map(([session]) => session).join(" . ")} . Ready . Confirm . Payout . Grace . Close",
   params: z.object({ due: z.date() }),
+  sealed: false,
   within: "30d",${reruns === true ? " rerun: true," : ""}
 })
   .broadcast("Order", { by: "guest" })
