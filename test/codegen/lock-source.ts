@@ -6,7 +6,7 @@ import { AbortPoll, Ask, ask } from "./parts.ts";
 export const gate = "gate";
 export function ofGate() { return { operation: "gate" }; }
 ${["take", "give"].map(callee).join("\n")}
-export const poll = choreography("poll", { roles: { chair: one, clerk: one }, session: "Take . Give . Done", params: type<object>(), abort: AbortPoll })
+export const poll = choreography("poll", { roles: { chair: one, clerk: one }, session: "Take . Give . Done", params: type<object>(), abort: AbortPoll, sealed: false })
   .acquire("Take", { lock: "keys", choreography: take, roles: { holder: "chair" }, params: () => ({ operation: "door" }) })
   .release("Give", { lock: "keys", choreography: give, roles: { holder: "chair" }, params: ${params} })
   .broadcast("Done", { by: "chair", event: Ask, payload: ask, within: 5 })

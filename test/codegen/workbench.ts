@@ -105,7 +105,7 @@ export const poll = choreography("poll", {
   roles: { chair: one, voter: many },
   session: "Ask . Answer* . Count",
   params: type<object>(),
-  abort: AbortPoll,
+  abort: AbortPoll, sealed: false,
 })
   .broadcast("Ask", { by: "chair", event: Ask, payload: ask, within: 5 })
   .collect("Answer", { by: "voter", event: Answer, payload: reply, atLeast: 2, within: 5 })

@@ -1,5 +1,6 @@
 /**
  * Map-reduce. Each worker has a session of its own with the master, which continues once two have answered.
+ * Its answer is sealed, or the other workers could copy it.
  */
 import { choreography, many, one } from "aura-choreography/dsl";
 import * as z from "zod";
@@ -10,7 +11,7 @@ export const sample = choreography("sample", {
   params: z.object({ shard: z.int() }),
   within: "1m",
 })
-  .broadcast("Mean", { by: "sampler", schema: z.number() })
+  .send("Mean", { by: "sampler", to: "owner", schema: z.number(), sealed: true })
   .returns("Mean");
 
 export const estimate = choreography("estimate", {

@@ -99,6 +99,26 @@ export const upgradeSteps: readonly UpgradeStep[] = [
     ],
   },
   {
+    step: "Add `sealed: false` to the header, which keeps the digest",
+    edits: [
+      {
+        file: "examples/21-booking/choreography.ts",
+        from: 'within: "2d",',
+        to: 'within: "2d", sealed: false,',
+      },
+    ],
+  },
+  {
+    step: "Add `sealed: false` to the call",
+    edits: [
+      {
+        file: "docs/guides/recipes/map-reduce.ts",
+        from: 'each: "worker",',
+        to: 'each: "worker", sealed: false,',
+      },
+    ],
+  },
+  {
     step: "Pass a number as `until`",
     edits: [
       {

@@ -18,7 +18,7 @@ export const prelude = [
   "const second = () => ({ second: 1 });",
   "const value = () => 1;",
   "const accept = () => ({ accepted: true }) as const;",
-  "const head = { params: type<object>(), abort: Abort };",
+  "const head = { params: type<object>(), abort: Abort, sealed: false };",
 ];
 
 /** The choreography `global` as the constant `name`. */

@@ -122,7 +122,7 @@ export const keyRotation = choreography("key-rotation", {
     by: "keeper",
     to: "device",
     event: Showed,
-    payload: ({ entropy }) => ({ bytes: entropy("fleet key")(32) }),
+    payload: ({ entropy }) => ({ bytes: entropy("fleet key", { shared: true })(32) }),
     sealed: true,
     within: 10,
   })
