@@ -13,6 +13,7 @@ import { checkBranchValues } from "./check/branch-values.ts";
 import { checkKeyReads } from "./check/keys.ts";
 import { checkOperations } from "./check/operations.ts";
 import { checkSealing } from "./check/sealing.ts";
+import { refusalsIn } from "./check/refusals.ts";
 import { checkSecrets } from "./check/secrets.ts";
 import { checkIterationReads } from "./check/iteration-counts.ts";
 import { checkUndeclaredLast } from "./check/undeclared-last.ts";
@@ -34,7 +35,7 @@ import { refuseClashes } from "./write/imports.ts";
 export interface Compilation {
   /** The choreographies that could be read, including those that break rules. */
   readonly choreographies: readonly SourceChoreography[];
-  /** The projection of each role of each choreography. Empty if there are any problems. */
+  /** The projection of each role of each choreography. Empty if there is a problem that no allow comment can lift. */
   readonly locals: readonly ProjectedRole<SourceChoreography>[];
   readonly problems: readonly SourceProblem[];
 }
@@ -99,8 +100,10 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
 
   const clashes: ProtocolError[] = [];
   for (const { locals } of checked) attempt(clashes, () => locals.forEach(refuseClashes));
-  const locals = clashes.length > 0 ? [] : checked.flatMap((each) => each.locals);
-  return { choreographies, locals, problems: asProblems("AURA1802", clashes) };
+  if (clashes.length > 0)
+    return { choreographies, locals: [], problems: asProblems("AURA1802", clashes) };
+  const locals = checked.flatMap((each) => each.locals);
+  return { choreographies, locals, problems: refusalsIn(choreographies) };
 }
 
 /** A secret has only one of the two fixes that a message with a bystander has, so it is reported first. */

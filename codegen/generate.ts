@@ -7,7 +7,7 @@ import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import type { SourceFile } from "ts-morph";
 import { ProtocolError } from "../dsl/index.ts";
 import { hasScripts, ownCallees } from "./project/callees.ts";
-import { leakWarnings } from "./check/leaks.ts";
+import { leaksIn } from "./check/leaks.ts";
 import { compile, openProject, scriptsKey } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
 import { restoreLegacyDigest } from "./digest/legacy.ts";
@@ -171,7 +171,7 @@ function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
  * Compiles `paths`, plus the optional sources and called choreographies whose scripts are missing
  * or stale. Errors in those extra files are left out of the result, so that a working project does
  * not fail over a file that the user did not ask for. The exception is a callee that lacks scripts,
- * since its caller could not run.
+ * since its caller could not run, and a file with stale scripts that an allow comment would let through.
  */
 function compileAll(request: GenerationRequest): readonly Compiled[] {
   const { paths, optional = [], isNamed, cwd, check, onFile } = request;
@@ -229,18 +229,8 @@ function needsWriting({ path, locals }: Compiled): boolean {
  * `check`, it only compares.
  */
 export function generateAll(request: GenerationRequest): Generation {
-  const { folders, cwd, check, legacyDigests } = request;
-  const compiled = compileAll(request);
-  const named = (path: string) => relative(cwd, path);
-  const errorFree = compiled.filter(({ problems }) => problems.length === 0);
-  if (legacyDigests !== undefined)
-    for (const { choreographies } of errorFree)
-      for (const each of choreographies) restoreLegacyDigest(each, legacyDigests);
-  const roles = errorFree.flatMap(({ locals }) => locals);
-  const wanted = new Map([
-    ...errorFree.flatMap(({ path, locals }) => filesToGenerate(path, locals)),
-    ...roleModulesOf(roles),
-  ]);
+  const { folders, cwd, check } = request;
+  const { compiled, errorFree, wanted, warnings } = planOf(compileAll(request), request);
   if (!check) for (const path of wanted.keys()) refuseHandWritten(path, cwd);
   const foldersWithErrors = new Set(
     compiled.flatMap(({ path, problems }) => (problems.length > 0 ? resolve(path, "..") : [])),
@@ -254,13 +244,6 @@ export function generateAll(request: GenerationRequest): Generation {
   const removed = [...stale]
     .filter((path) => !wanted.has(path))
     .map((path) => removeStray(path, cwd, check));
-  const warnings = [
-    ...warningsIn(
-      errorFree.flatMap(({ choreographies }) => choreographies),
-      named,
-    ),
-    ...leakWarnings(roles, wanted, named),
-  ];
   return {
     outcomes: [
       ...[...wanted].map(([path, text]) => updateFile(path, text, cwd, check)),
@@ -269,8 +252,43 @@ export function generateAll(request: GenerationRequest): Generation {
     problems: compiled.flatMap(({ problems }) => problems),
     warnings,
     sources: compiled.map(({ source }) => source),
-    locals: roles,
+    locals: errorFree.flatMap(({ locals }) => locals),
   };
+}
+
+interface Plan {
+  readonly compiled: readonly Compiled[];
+  readonly errorFree: readonly Compiled[];
+  /** The text of each file to write, by path. */
+  readonly wanted: ReadonlyMap<string, string>;
+  readonly warnings: readonly string[];
+}
+
+/** Prints the files of the sources without errors. A leak shows only in those files, and is an error too. */
+function planOf(compiled: readonly Compiled[], request: GenerationRequest): Plan {
+  const { cwd, legacyDigests } = request;
+  const named = (path: string) => relative(cwd, path);
+  const errorFree = compiled.filter(({ problems }) => problems.length === 0);
+  const choreographies = errorFree.flatMap((each) => each.choreographies);
+  if (legacyDigests !== undefined)
+    for (const each of choreographies) restoreLegacyDigest(each, legacyDigests);
+  const roles = errorFree.flatMap(({ locals }) => locals);
+  const wanted = new Map([
+    ...errorFree.flatMap(({ path, locals }) => filesToGenerate(path, locals)),
+    ...roleModulesOf(roles),
+  ]);
+  const leaks = leaksIn(roles, wanted, named);
+  if (leaks.errors.length === 0) {
+    const warnings = [...warningsIn(choreographies, named), ...leaks.warnings];
+    return { compiled, errorFree, wanted, warnings };
+  }
+  const withLeaks = (each: Compiled): Compiled => {
+    const own = leaks.errors.filter(({ choreography }) =>
+      each.choreographies.includes(choreography),
+    );
+    return { ...each, problems: [...each.problems, ...own.map(({ problem }) => problem)] };
+  };
+  return planOf(compiled.map(withLeaks), request);
 }
 
 /**

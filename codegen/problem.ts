@@ -26,6 +26,8 @@ export interface SourceProblem {
    */
   readonly locals?: Readonly<Record<string, string>>;
   readonly places: readonly [SourceLocation, ...SourceLocation[]];
+  /** The paths that occur in `what`. */
+  readonly files?: readonly string[];
 }
 
 /**
@@ -115,11 +117,15 @@ export function readErrorToProblem(
 
 /** Returns `problem` with each file path mapped through `nameOf`. */
 export function withFiles(
-  { places: [first, ...others], ...problem }: SourceProblem,
+  { places: [first, ...others], files = [], ...problem }: SourceProblem,
   nameOf: (path: string) => string,
 ): SourceProblem {
   const named = (place: SourceLocation): SourceLocation => ({ ...place, file: nameOf(place.file) });
-  return { ...problem, places: [named(first), ...others.map(named)] };
+  const what = files.reduce(
+    (text, path) => text.replaceAll(path, () => nameOf(path)),
+    problem.what,
+  );
+  return { ...problem, what, places: [named(first), ...others.map(named)] };
 }
 
 /** Converts `problem` to a `ProtocolError`, for callers that throw it. */

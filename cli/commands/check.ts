@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { Option } from "commander";
 import type { Project } from "ts-morph";
-import { leakWarnings } from "../../codegen/check/leaks.ts";
+import { leaksIn } from "../../codegen/check/leaks.ts";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { compile, compileScribble, openProject } from "../../codegen/compile.ts";
 import {
@@ -219,8 +219,13 @@ function checkFile(
       hasDurations: usesDurations(global.steps),
     }));
     const generated = new Map([...filesToGenerate(path, locals), ...roleModulesOf(locals)]);
-    const leaks = leakWarnings(locals, generated, nameOf);
-    return { problems, lengths, warnings: [...warningsIn(choreographies, nameOf), ...leaks] };
+    const leaks = leaksIn(locals, generated, nameOf);
+    if (leaks.errors.length > 0) return rejectedWith(leaks.errors.map(({ problem }) => problem));
+    return {
+      problems,
+      lengths,
+      warnings: [...warningsIn(choreographies, nameOf), ...leaks.warnings],
+    };
   }
   const { todo } = noChoreography(path);
   return rejectedWith([

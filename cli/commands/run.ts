@@ -86,7 +86,7 @@ export const addRun: AddCommand = (program, host, exit) => {
     .action(async (file: string, flags: RunFlags) => {
       const params = readJson("--params", flags.params, host.cwd);
       const inputs = readJson("--inputs", flags.inputs, host.cwd);
-      for (const each of expectCurrent(file, host.cwd)) host.error(`warning: ${each}`);
+      expectCurrent(file, host.cwd);
       const protocol = await loadProtocol(file, flags.protocol, host.cwd);
       const roles = [...new Set(flags.role.split(",").map((role) => role.trim()))];
       const unknown = roles.find((role) => !Object.hasOwn(protocol.roles, role));

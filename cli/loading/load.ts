@@ -34,8 +34,7 @@ export interface TrialSource extends TrialPlace {
 
 /**
  * Finds the trial that a command's path and flags stand for.
- * @param note is told of each trial, protocol, export or param that will not be used, and of
- * each import that may run other code than the digest covers
+ * @param note is told of each trial, protocol, export or param that will not be used
  * @throws ProtocolError `InvalidInput` if there is nothing to run, or its scripts are out of date
  */
 export async function trialSource(
@@ -46,7 +45,7 @@ export async function trialSource(
 ): Promise<TrialSource> {
   const { actions = [] } = flags;
   const params = readJson("--params", flags.params, cwd);
-  for (const each of expectCurrent(path, cwd)) note(`warning: ${each}`);
+  expectCurrent(path, cwd);
   const noteReexports = (running?: string): void => {
     const isSkipped = (name: string): boolean =>
       name !== running && name === (flags.protocol ?? name);

@@ -4,11 +4,8 @@
  */
 import { existsSync, statSync } from "node:fs";
 import { basename, dirname, relative, resolve } from "node:path";
-import { openProject } from "../../codegen/compile.ts";
 import { generate } from "../../codegen/generate.ts";
 import { generatedIn, sourcesIn } from "../../codegen/project/generated-files.ts";
-import { readChoreographies } from "../../codegen/read/choreography.ts";
-import { requireReadableImports } from "../../codegen/check/warnings.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { trialFileIn } from "./find-trial.ts";
 import { generatedImports } from "./generated-imports.ts";
@@ -16,30 +13,20 @@ import { generatedImports } from "./generated-imports.ts";
 /**
  * Checks that the generated scripts that `path` stands for or imports match their choreographies.
  * A path that does not exist passes.
- * @returns the generator's warnings that a digest may cover other code than the application runs
  * @throws ProtocolError `InvalidInput` if a script is out of date, or a choreography's own error if
  * it is invalid
  * @param path a folder, or a file in it, relative to `cwd`
  */
-export function expectCurrent(path: string, cwd: string): readonly string[] {
+export function expectCurrent(path: string, cwd: string): void {
   const place = resolve(cwd, path);
-  if (!existsSync(place)) return [];
+  if (!existsSync(place)) return;
   const files = sourcesUsedBy(place).map((file) => relative(cwd, file));
-  if (files.length === 0) return [];
-  const { outcomes, refused, warnings = [] } = generate({ files, cwd, check: true });
+  if (files.length === 0) return;
+  const { outcomes, refused } = generate({ files, cwd, check: true });
   const [problem] = refused;
   if (problem !== undefined) throw problem;
   const old = outcomes.find(({ status }) => status !== "current");
-  if (old === undefined) return warnings.filter((each) => each.endsWith("(AURA1809)"));
-  // An unreadable import also makes scripts look stale. Report it first, since regenerating would
-  // record a wrong digest.
-  const project = openProject();
-  requireReadableImports(
-    files.flatMap((file) =>
-      readChoreographies(project.addSourceFileAtPath(resolve(cwd, file)), []),
-    ),
-    (file) => relative(cwd, file),
-  );
+  if (old === undefined) return;
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${old.path} is out of date`,

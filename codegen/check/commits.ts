@@ -1,5 +1,5 @@
 /**
- * Warns of a stream (an unbounded loop) whose side effects are never committed (AURA1431). When a
+ * Finds a stream (an unbounded loop) whose side effects are never committed (AURA1431). When a
  * session is cancelled, its side effects are undone or, if they have no `undo`, reported. A commit
  * point, a message with `commits: true`, exempts the side effects in its causal past. Without one,
  * a cancellation affects every earlier iteration too.
@@ -11,17 +11,16 @@ import {
   canBeMissing,
   goesOn,
   isEventStep,
-  ownerOf,
   partsOf,
-  receiversOf,
   roleKind,
-  rolesAt,
 } from "../../dsl/model/global.ts";
 import type { GlobalStep, GlobalType, RolesOf, Steps } from "../../dsl/model/global.ts";
 import { stepsWithin } from "../../dsl/model/nested-steps.ts";
-import { isRace, raceAround, raceInsideAdvice, rolesIn } from "../../dsl/model/races.ts";
+import { isRace, raceAround, raceInsideAdvice } from "../../dsl/model/races.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import type { SourceCode } from "../read/source.ts";
+import { allMoves, hasEffect, isCall, movesOf } from "./flow.ts";
+import type { Move } from "./flow.ts";
 import type { Risk } from "./risks.ts";
 
 /**
@@ -35,9 +34,9 @@ interface RoleStep {
 }
 
 /**
- * Returns a warning for each stream that repeats a side effect (a step with `once` or `undo`) from
+ * Returns an error for each stream that repeats a side effect (a step with `once` or `undo`) from
  * which no chain of messages leads to a commit point.
- * @param project the choreographies that are checked with `global`, which may call it
+ * @param project the choreographies of the same file, which may call it
  */
 export function commitRisks(
   global: GlobalType<SourceCode>,
@@ -46,7 +45,9 @@ export function commitRisks(
   return allSteps(global.steps).flatMap((step): readonly Risk[] => {
     if (step.verb !== "rec" || step.atMost !== UNTIL_CANCELLED) return [];
     const repeated = stepsBeforeAgain(step.steps, [step.label], false);
-    const inside = stepsWithRoles(repeated, Object.keys(global.roles), (role) => role);
+    const inside = movesAmong(repeated, movesOf(global)).flatMap(({ roles, ...move }) =>
+      roles.map((role) => ({ ...move, role })),
+    );
     const reaching = rolesReachingCommit(inside);
     const effect = inside.find(
       (each) => hasEffect(each.step) && !reachesCommitPoint(each, inside, reaching),
@@ -64,7 +65,7 @@ export function commitRisks(
 }
 
 /**
- * Returns the warning's cause and advice for an uncommitted side effect of `role`. `committer` is a
+ * Returns the error's cause and advice for an uncommitted side effect of `role`. `committer` is a
  * role that sends a commit point, if the loop has any.
  */
 function causeAndAdvice(
@@ -134,10 +135,6 @@ function messageAdvice(repeated: Steps<unknown>, global: GlobalType<unknown>): s
     : `Commit ${COMMIT_AT_ONCE}, with a required message of a single-device role outside any race`;
 }
 
-function hasEffect(step: GlobalStep<unknown>): boolean {
-  return "once" in step || "undo" in step;
-}
-
 /**
  * Returns the steps of a loop's body that another iteration can follow: those, at any depth, from
  * which an `again` (a jump to a loop's start) of one of `loops` can be reached.
@@ -194,27 +191,7 @@ function reachesCommitPoint(
     );
 }
 
-/**
- * Pairs each step with every role that performs it, and replaces a call by its callee's steps.
- * `outerName` translates a role's name to the outermost choreography.
- */
-function stepsWithRoles(
-  steps: Steps<unknown>,
-  roles: readonly string[],
-  outerName: (role: string) => string,
-): readonly RoleStep[] {
-  return steps.flatMap((step) => {
-    if ("callee" in step)
-      return stepsWithRoles(allSteps(step.callee.steps), Object.keys(step.roles), (role) =>
-        outerName(step.roles[role] ?? role),
-      );
-    // A race's arbiter (`first`) records which block won. That record counts as a message to the
-    // race's roles.
-    if (isRace(step))
-      return { step, role: outerName(step.first), receivers: rolesIn(step, roles).map(outerName) };
-    const owner = ownerOf(step);
-    if (owner === undefined) return [];
-    const receivers = isEventStep(step) ? receiversOf(step, roles).map(outerName) : [];
-    return rolesAt(owner, roles).map((role) => ({ step, role: outerName(role), receivers }));
-  });
+/** Returns the moves of `steps`, with those of their callees. */
+export function movesAmong(steps: Steps<unknown>, moves: readonly Move[]): readonly Move[] {
+  return allMoves(moves).filter(({ step, within }) => steps.includes(within.find(isCall) ?? step));
 }

@@ -1,5 +1,5 @@
 /**
- * Warns of a message whose explicit `within` (timeout) can expire while its author, the sending
+ * Finds a message whose explicit `within` (timeout) can expire while its author, the sending
  * role, is still legitimately waiting at an earlier step (AURA1632). A receiver starts its timer
  * when it reaches the step. The "lag" is how much later the author can get there.
  * For example, p has a day to send A to q, and q then sends B to r within a minute. r does not see
@@ -15,8 +15,8 @@ import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
 
 /**
- * Returns at most one warning per step. A warning that the author may be waiting for an earlier
- * step's date (`until`) comes first. Otherwise the warning names the receiver with the largest lag.
+ * Returns at most one error per step. An error that the author may be waiting for an earlier
+ * step's date (`until`) comes first. Otherwise the error names the receiver with the largest lag.
  * A risk inside a callee is reported at the call.
  */
 export function deadlineRisks(global: GlobalType<SourceCode>): readonly Risk[] {
@@ -87,7 +87,7 @@ function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[]
 /**
  * Returns the step to name as the cause of the lag: the earlier step with the longest deadline that
  * `role` neither sends nor receives. In a loop, later steps count too, since they ran in the
- * previous iteration. Without a cause there is no warning.
+ * previous iteration. Without a cause there is no error.
  * Steps with the same deadline as the lagging step are ignored: a programmer who gives every step
  * one deadline means it as a limit on network delay, and expects no step to use it up. Steps inside
  * the same call are left to the check of the callee.

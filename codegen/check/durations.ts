@@ -1,11 +1,14 @@
 /**
- * Warns of timeouts that look like milliseconds, although a bare number counts epochs (AURA1606). A
- * long wait is legal, so these are not errors. An epoch is the runtime's unit of time, one second
- * by default, so `within: 30000` waits for over eight hours instead of 30 seconds.
+ * Finds timeouts that look like milliseconds, although a bare number counts epochs (AURA1606). An
+ * epoch is the runtime's unit of time, one second by default, so `within: 30000` waits for over
+ * eight hours instead of 30 seconds.
  */
 import { SyntaxKind, ts } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { allSteps } from "../../dsl/model/global.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { SourceProblem } from "../problem.ts";
+import { allowAdvice, stepAllows } from "./allow.ts";
 import { graphOf } from "../reach/graph.ts";
 import type { ModuleGraph } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
@@ -19,33 +22,36 @@ import type { SourceCode } from "../read/source.ts";
 /** Matches a comment with the `epochs` tag, by which an author marks a large number as intended. */
 const EPOCHS_MARK = /\/\*[^]*?@epochs\b/;
 
-/**
- * Returns a warning for each `within` or `epochs` that looks like milliseconds and is not marked as
- * intended.
- * @param shortPath shortens a file's path
- */
-export function durationWarnings(
-  { global, places, file, sessionPlace }: SourceChoreography,
-  shortPath: (path: string) => string,
-): readonly string[] {
+/** Returns an error for each `within` or `epochs` that looks like milliseconds and is not marked as intended. */
+export function durationErrors({
+  global,
+  places,
+  file,
+  sessionPlace,
+}: SourceChoreography): readonly SourceProblem[] {
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined || isBuiltIn(file)) return [];
   const spans = allSteps(global.steps).flatMap((step) => {
     if (step.verb !== "wait" && !("within" in step)) return [];
-    return { name: step.verb === "wait" ? "epochs" : "within", place: places.get(step) };
+    const name = step.verb === "wait" ? "epochs" : "within";
+    return { name, place: places.get(step), step: step.label };
   });
-  return [{ name: "within", place: sessionPlace }, ...spans].flatMap(({ name, place }) => {
+  const header = { name: "within", place: sessionPlace, step: undefined };
+  return [header, ...spans].flatMap(({ name, place, step }): SourceProblem | [] => {
     const value = optionAt(place, name);
     if (value === undefined || EPOCHS_MARK.test(value.parent.getFullText())) return [];
     const literals: number[] = [];
     const epochs = evaluateNumber(value, graphOf(source), [], literals);
     if (!looksLikeMilliseconds(epochs) || countsSeconds(literals)) return [];
-    const { file: path, line, column } = placeOfNode(value);
-    return (
-      `${shortPath(path)}:${line}:${column}: ${name} is ${epochs} epochs, which is ${inWords(epochs)} at one second each. ` +
-      `If you meant milliseconds, write ${name}: "${Math.ceil(epochs / 1000)}s". ` +
-      `To keep this wait and the digest, write /** @epochs */ before ${name}. (AURA1606)`
-    );
+    if (stepAllows(place, "AURA1606")) return [];
+    const where = step === undefined ? "in the header" : `in the options of '${step}'`;
+    return {
+      code: "AURA1606",
+      ...present({ protocol: global.name, step }),
+      what: `${name} is ${epochs} epochs, which is ${inWords(epochs)} at one second each`,
+      todo: `If you meant milliseconds, write ${name}: "${Math.ceil(epochs / 1000)}s". ${allowAdvice("AURA1606", where)}`,
+      places: [placeOfNode(value)],
+    };
   });
 }
 

@@ -1,4 +1,4 @@
-/** Warns where a digest may cover other code than the application runs (AURA1809). */
+/** Finds where a digest may cover other code than the application runs (AURA1809). */
 import { ts } from "ts-morph";
 import { digestOf } from "../digest/digest.ts";
 import { compilerHost } from "../files/compiler-host.ts";
@@ -12,78 +12,107 @@ import {
   packageAround,
   sourceOfBuilt,
 } from "../project/built-files.ts";
+import type { SourceProblem } from "../problem.ts";
 import type { FollowedImport } from "../reach/graph.ts";
 import { fileOf, isInOtherPackage, resolveWith } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { placeOfNode } from "../read/source.ts";
+import { bindingsOf } from "../reach/scope.ts";
 import { nodesIn, specifierOf } from "../reach/syntax.ts";
-
-type DisplayPath = (path: string) => string;
+import { allowAdvice, headerAllows, statementAllows } from "./allow.ts";
 
 /** The export conditions that a bundler sets for some builds of an application and not for others. */
 const buildConditions: readonly string[] = ["browser", "node", "development", "production"];
 
-export function importWarnings(
-  choreography: SourceChoreography,
-  displayPath: DisplayPath,
-): readonly string[] {
+/** A reason to doubt a digest, at the import or the use of the code in question. */
+interface Doubt extends Pick<SourceProblem, "what" | "todo" | "files"> {
+  readonly node: ts.Node;
+}
+
+export function importErrors(choreography: SourceChoreography): readonly SourceProblem[] {
   const { unread, imports } = digestOf(choreography);
   const entries = imports.flatMap(({ from, file }) =>
     file === undefined || packageAround(file.fileName) === packageAround(from.fileName)
       ? []
       : file.fileName,
   );
-  return [
-    ...unread.map(({ use, cause }) =>
-      warningAt(
-        use,
-        `${cause}, so the digest may differ from that of a complete build. ` +
-          "Install or build it, or correct the import; then run aura generate",
-        displayPath,
-      ),
-    ),
-    ...imports.flatMap((each) =>
-      new ImportCheck(each, displayPath).warnings(choreography.file, entries),
-    ),
+  const doubts = [
+    ...unread.map(({ use, cause }) => ({
+      node: use,
+      what: `${cause}, so the digest may differ from that of a complete build`,
+      todo: "Install or build it, or correct the import; then run aura generate",
+    })),
+    ...imports.flatMap((each) => new ImportCheck(each).doubts(choreography.file, entries)),
   ];
+  return errorsOf(doubts, choreography);
 }
 
-function warningAt(node: ts.Node, text: string, displayPath: DisplayPath): string {
-  const { file, line, column } = placeOfNode(node);
-  return `${displayPath(file)}:${line}:${column}: ${text}. (AURA1809)`;
+/**
+ * Returns the errors for an import of `choreography` that a bundler resolves to `path`.
+ * @param path a real path with forward slashes
+ */
+export function bundlerErrors(
+  choreography: SourceChoreography,
+  followed: FollowedImport,
+  path: string,
+): readonly SourceProblem[] {
+  return errorsOf(new ImportCheck(followed).bundledAs(path), choreography);
+}
+
+/** The advice names the header, because the import may be in a build, where no comment lasts. */
+function errorsOf(
+  doubts: readonly Doubt[],
+  choreography: SourceChoreography,
+): readonly SourceProblem[] {
+  const code = "AURA1809";
+  if (doubts.length === 0 || headerAllows(choreography, code)) return [];
+  // One cause, such as a broken tsconfig, can show at many imports.
+  const allowed = doubts.filter(({ node }) => statementAllows(importOf(node), code));
+  const ranked = [...allowed, ...doubts];
+  return doubts
+    .filter((doubt) => !allowed.includes(doubt))
+    .filter((doubt) => doubt === ranked.find(({ what }) => what === doubt.what))
+    .map(({ node, todo, ...doubt }) => ({
+      ...doubt,
+      code,
+      protocol: choreography.global.name,
+      todo: `${todo}. ${allowAdvice(code, "in the header")}`,
+      places: [placeOfNode(node)],
+    }));
+}
+
+/** Returns the import statement of the name `node`, or else `node`. */
+function importOf(node: ts.Node): ts.Node {
+  const [declaration] =
+    (ts.isIdentifier(node) && bindingsOf(node.getSourceFile()).get(node.text)) || [];
+  return ts.findAncestor(declaration, ts.isImportDeclaration) ?? node;
 }
 
 /** Compares the file that the digest read for an import with the files that could run instead. */
-export class ImportCheck {
+class ImportCheck {
   readonly #import: FollowedImport;
   readonly #from: string;
   /** The file that the digest covers; `undefined` for a library. */
   readonly #digested: string | undefined;
-  readonly #displayPath: DisplayPath;
 
-  constructor(followed: FollowedImport, displayPath: DisplayPath) {
+  constructor(followed: FollowedImport) {
     this.#import = followed;
     this.#from = followed.from.fileName;
     this.#digested = fileOf(followed.resolver.resolve(followed.specifier, this.#from));
-    this.#displayPath = displayPath;
   }
 
   /**
    * @param contract the path of the choreography whose digest followed the import
    * @param entries the files through which this digest enters other packages
    */
-  warnings(contract: string, entries: readonly string[]): readonly string[] {
+  doubts(contract: string, entries: readonly string[]): readonly Doubt[] {
     const digested = this.#digested;
     const stale = digested === undefined ? [] : this.#staleBuild(digested, entries);
     if (this.#import.specifier.startsWith(".")) return stale;
     return [...this.#brokenSettings(), ...stale, ...this.#rivals(contract)];
   }
 
-  /**
-   * Returns the warnings for an import that a bundler resolves to `path`.
-   * @param path a real path with forward slashes
-   */
-  bundledAs(path: string): readonly string[] {
+  bundledAs(path: string): readonly Doubt[] {
     return this.#compare(
       isInOtherPackage(path, this.#from) ? undefined : path,
       "in the bundler",
@@ -92,7 +121,7 @@ export class ImportCheck {
     );
   }
 
-  #brokenSettings(): readonly string[] {
+  #brokenSettings(): readonly Doubt[] {
     const configs = this.#import.resolver.configs.around(this.#from);
     const folder = this.#digested === undefined ? undefined : packageAround(this.#digested);
     const manifests = (folder === undefined ? [] : [`${folder}/package.json`])
@@ -101,13 +130,16 @@ export class ImportCheck {
     return [...configs, ...manifests].flatMap(({ path, fault }) =>
       fault === undefined
         ? []
-        : `${this.#displayPath(path)} ${fault}, so the digest may cover other code than the application runs. ` +
-          "Correct it; then run aura generate. (AURA1809)",
+        : this.#doubt(
+            `${path} ${fault}, so the digest may cover other code than the application runs`,
+            "Correct it; then run aura generate",
+            [path],
+          ),
     );
   }
 
   /** Resolves the import as other projects and other builds do. */
-  #rivals(contract: string): readonly string[] {
+  #rivals(contract: string): readonly Doubt[] {
     const { resolver, specifier } = this.#import;
     const [own, ...others] = resolver.configs.governing(this.#from);
     const options = own?.options ?? {};
@@ -126,9 +158,9 @@ export class ImportCheck {
     const projects = [...others, ...nearest].flatMap(({ path, options: rival }) =>
       compareWith(
         rival,
-        `with ${this.#displayPath(path)}`,
+        `with ${path}`,
         "Give both tsconfigs the same paths and customConditions",
-      ),
+      ).map((doubt) => ({ ...doubt, files: [...(doubt.files ?? []), path] })),
     );
     if (this.#digested === undefined) return projects;
     // A bundle has one set of conditions, so the application's also apply inside a package.
@@ -170,7 +202,7 @@ export class ImportCheck {
     where: string,
     todo: string,
     mustMatch: (built: string) => boolean = isCompilerOutput,
-  ): readonly string[] {
+  ): readonly Doubt[] {
     const digested = this.#digested;
     if (rival === digested) return [];
     if (rival !== undefined && digested !== undefined && originOf(rival) === originOf(digested)) {
@@ -181,20 +213,20 @@ export class ImportCheck {
       const old = this.#staleBuilds(digested);
       if (old.length > 0) return old;
     }
-    const named = (path: string | undefined): string =>
-      path === undefined ? "an installed package" : this.#displayPath(path);
+    const named = (path: string | undefined): string => path ?? "an installed package";
     const what = `the digest takes "${this.#import.specifier}" from ${named(digested)}, but ${where} it is ${named(rival)}`;
-    return [this.#warning(`${what}, so an edit there keeps the digest. ${todo}`)];
+    const files = [digested, rival].filter((path) => path !== undefined);
+    return [this.#doubt(`${what}, so an edit there keeps the digest`, todo, files)];
   }
 
   /** Checks a build that the digest does not read, and so also the files that it imports. */
-  #staleBuilds(entry: string): readonly string[] {
+  #staleBuilds(entry: string): readonly Doubt[] {
     const files = filesOfBuild(entry, this.#import.resolver);
     return files.flatMap((file) => this.#staleBuild(file, [entry]));
   }
 
   /** @param entries are compared in place of `built` if they import it, since a chunk has no source of its own */
-  #staleBuild(built: string, entries: readonly string[]): readonly string[] {
+  #staleBuild(built: string, entries: readonly string[]): readonly Doubt[] {
     const { resolver } = this.#import;
     const source = sourceOfBuilt(built);
     const newer = source === undefined ? undefined : newerSource(built, source, resolver);
@@ -208,18 +240,19 @@ export class ImportCheck {
     );
     const compared = importers.length > 0 ? importers : [built];
     if (compared.every((entry) => matchesSource(entry, resolver))) return [];
-    const what = `${this.#displayPath(built)} is older than its source ${this.#displayPath(newer)}`;
     return [
-      this.#warning(
-        `${what}, so the digest may cover other code than the application runs. Build that package; then run aura generate`,
+      this.#doubt(
+        `${built} is older than its source ${newer}, so the digest may cover other code than the application runs`,
+        "Build that package; then run aura generate",
+        [built, newer],
       ),
     ];
   }
 
-  #warning(text: string): string {
+  #doubt(what: string, todo: string, files: readonly string[]): Doubt {
     const { from, specifier } = this.#import;
     const statement = nodesIn(from).find((node) => specifierOf(node) === specifier);
-    return warningAt(statement ?? from, text, this.#displayPath);
+    return { node: statement ?? from, what, todo, files };
   }
 }
 

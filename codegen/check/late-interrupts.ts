@@ -1,5 +1,5 @@
 /**
- * Warns of an interrupt that can win its race after the date at which a rival block should end
+ * Finds an interrupt that can win its race after the date at which a rival block should end
  * (AURA1329). A date takes effect only once its step is reached. So in
  * `first ( Pay . CheckIn || Cancel )`, `Cancel` stays open after check-in while `Pay` is unanswered.
  */
@@ -169,7 +169,7 @@ function endsBy(early: DatedStep<unknown>, late: DatedStep<unknown>): boolean {
 }
 
 /** Returns the expression of an `until` function, so that `(c) => c.params.end` equals `({ params }) => params.end`. */
-function dateText(until: unknown): string {
+export function dateText(until: unknown): string {
   if (!isCode(until)) return String(until);
   const code = expressionOf(until);
   const found = code && functionOf(code.compilerNode, graphOf(code.getSourceFile()));

@@ -1,17 +1,21 @@
 /**
- * Warns if one role's generated protocol module still loads another role's code. Such a module
- * exists so that, for example, a browser bundle contains no server code. A *leak* is an import that
+ * Finds where one role's generated protocol module still loads another role's code (AURA1812). Such
+ * a module exists so that, for example, a browser bundle contains no server code. A *leak* is an import that
  * defeats this.
  */
 import { dirname, resolve } from "node:path";
 import { ts } from "ts-morph";
 import { allNodes } from "../../dsl/projection/script.ts";
-import { packageFolder, projectFiles } from "../project/project-files.ts";
+import { messageOf } from "../problem.ts";
+import type { SourceProblem } from "../problem.ts";
+import { allowAdvice, headerAllows } from "./allow.ts";
+import { isFrozen, packageFolder, projectFiles } from "../project/project-files.ts";
 import { graphOf } from "../reach/graph.ts";
 import type { ModuleGraph } from "../reach/graph.ts";
 import { Resolver } from "../reach/resolve.ts";
-import { nodesIn, specifierOf } from "../reach/syntax.ts";
+import { keyOf, nodesIn, specifierOf, unwrapped } from "../reach/syntax.ts";
 import { targetsOf } from "../reach/targets.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
 import { actionsOnlyOf, rolesWithin, sourceFileOf } from "../write/role-code.ts";
 import type { Role } from "../write/role-code.ts";
@@ -34,48 +38,78 @@ interface Leak {
    * roles.
    */
   readonly isSerious: boolean;
+  /** True if the file holds an action of those roles, and not just values that the actions use. */
+  readonly hasAction: boolean;
+}
+
+export interface Leaks {
+  readonly errors: readonly {
+    readonly choreography: SourceChoreography;
+    readonly problem: SourceProblem;
+  }[];
+  readonly warnings: readonly string[];
 }
 
 /**
- * Returns a warning for each leak that is serious (see `Leak.isSerious`), or whose role's protocol
- * module the project actually imports. Other leaks are common and harmless: one file holds
- * functions of several roles, and every device loads all roles anyway.
+ * Returns an error for each leak of an action into a protocol module that the project imports. Any
+ * other leak into such a module gets a warning, and so does a serious one (see `Leak.isSerious`).
+ * The rest are common and harmless: one file holds functions of several roles, and every device
+ * loads all roles anyway.
  * @param locals the projection of each role of each choreography
  * @param generated the text of generated files, by path
  * @param shortPath shortens a file's path
  */
-export function leakWarnings(
+export function leaksIn(
   locals: readonly Role[],
   generated: ReadonlyMap<string, string>,
   shortPath: (path: string) => string,
-): readonly string[] {
+): Leaks {
   const imports = new ImportGraph(generated);
-  return groupsNeedingRoleModules(locals).flatMap((roles) => {
-    const leaks = roles
+  const isUsed = ({ role }: Leak): boolean => imports.isImported(roleProtocolPath(role));
+  const isError = (leak: Leak): boolean => leak.hasAction && isUsed(leak);
+  const leaks = groupsNeedingRoleModules(locals).flatMap((roles) => {
+    const found = roles
       .filter((role) => generated.has(roleProtocolPath(role)))
       .flatMap((role) => leaksOf(role, roles, imports))
-      .filter(({ isSerious, role }) => isSerious || imports.isImported(roleProtocolPath(role)));
-    // Warn once per import, however many roles it affects.
-    const leakByImport = new Map(leaks.toReversed().map((leak) => [specifierOf(leak.first), leak]));
-    return [...leakByImport.values()].toReversed().map((leak) => warningOf(leak, shortPath));
+      .filter((leak) => leak.isSerious || isUsed(leak))
+      .filter(({ role: { choreography } }) => !isFrozen(choreography.file))
+      .filter(({ role }) => !headerAllows(role.choreography, "AURA1812"));
+    // Report each import once, however many roles it affects.
+    const ranked = [...found.filter(isError), ...found];
+    const firstFor = ({ first }: Leak) =>
+      ranked.find((each) => specifierOf(each.first) === specifierOf(first));
+    return found.filter((leak) => leak === firstFor(leak));
   });
+  const problemOf = (leak: Leak): SourceProblem => describe(leak, shortPath);
+  return {
+    errors: leaks
+      .filter(isError)
+      .map((leak) => ({ choreography: leak.role.choreography, problem: problemOf(leak) })),
+    warnings: leaks.filter((leak) => !isError(leak)).map((leak) => messageOf(problemOf(leak))),
+  };
 }
 
-function warningOf(
+function describe(
   { role, first, file, owners }: Leak,
   shortPath: (path: string) => string,
-): string {
+): SourceProblem {
   const clause = ts.isImportDeclaration(first) ? first.importClause : undefined;
   const names = clause
     ?.getText()
     .replaceAll(/[{}]|,(?=\s*})/g, "")
     .replaceAll(/\s+/g, " ")
     .trim();
-  return (
-    `${shortPath(roleProtocolPath(role))} is not free of other roles' code: it needs ${names} from "${specifierOf(first)}", ` +
-    `and so loads ${shortPath(file)}, which holds code of ${owners.join(" and ")}. ` +
-    `Move ${names} to a module that neither holds nor imports that code, or pass those actions at run time.`
-  );
+  return {
+    code: "AURA1812",
+    protocol: role.choreography.global.name,
+    what:
+      `${shortPath(roleProtocolPath(role))} is not free of other roles' code: it needs ${names} from "${specifierOf(first)}", ` +
+      `and so loads ${shortPath(file)}, which holds code of ${owners.join(" and ")}`,
+    todo:
+      `Move ${names} to a module that neither holds nor imports that code, or pass those actions at run time. ` +
+      allowAdvice("AURA1812", "in the header"),
+    places: [role.choreography.headerPlace],
+  };
 }
 
 /**
@@ -88,6 +122,7 @@ function leaksOf(role: Role, roles: readonly Role[], imports: ImportGraph): read
     .filter((each) => each !== role)
     .map((other) => ({ other, nodes: actionsOnlyOf([other], [role]).map(({ node }) => node) }));
   const otherRolesActions = new Set(others.flatMap(({ nodes }) => nodes));
+  const actions = new Set([...otherRolesActions].flatMap((node) => withDeclaration(node, graph)));
   const neededByRole = reachableFrom(
     codeOf(roles).filter((node) => !otherRolesActions.has(node)),
     graph,
@@ -104,18 +139,34 @@ function leaksOf(role: Role, roles: readonly Role[], imports: ImportGraph): read
     const foreignParts = found.filter((each) => each.file === file);
     if (first === undefined || foreignParts.length === 0) return [];
     const parts = foreignParts.map(({ part }) => part);
-    const loadsMore = [...reachableFrom(parts, graph)].some(
-      (each) => !neededByRole.has(each) && (typeof each === "string" || fileOf(each) !== file),
-    );
+    const foreign = [...reachableFrom(parts, graph)].filter((each) => !neededByRole.has(each));
+    const hasAction = parts.some((part) => actions.has(part));
+    if (!hasAction && !foreign.some(mayBeSecret)) return [];
+    const loadsMore = foreign.some((each) => typeof each === "string" || fileOf(each) !== file);
     const owners = [...new Set(foreignParts.map(({ owner }) => owner))];
-    return {
-      role,
-      first,
-      file,
-      owners,
-      isSerious: loadsMore || parts.some((part) => otherRolesActions.has(part)),
-    };
+    const isSerious = loadsMore || parts.some((part) => otherRolesActions.has(part));
+    return { role, first, file, owners, isSerious, hasAction };
   });
+}
+
+/** Returns an action's expression and, if that is a name, the declaration that it names. */
+function withDeclaration(action: ts.Node, graph: ModuleGraph): readonly ts.Node[] {
+  let name = unwrapped(action);
+  while (ts.isPropertyAccessExpression(name)) name = unwrapped(name.expression);
+  const targets = ts.isIdentifier(name) ? targetsOf(name, graph) : [];
+  return [action, ...targets.flatMap((target) => (target.kind === "code" ? target.part : []))];
+}
+
+/**
+ * Returns whether a helper may hold a key, a client or a setting. Plain functions and numbers, as
+ * in a module of arithmetic, belong to no role, whichever roles happen to use them.
+ */
+function mayBeSecret(part: ts.Node | string): boolean {
+  if (typeof part === "string") return part.startsWith("node:") && part !== "node:crypto";
+  const isValue = (node: ts.Node): boolean =>
+    (ts.isStringLiteralLike(node) || ts.isNewExpression(node)) &&
+    ts.findAncestor(node, ts.isFunctionLike) === undefined;
+  return nodesIn(part).some((node) => isValue(node) || keyOf(node) === "process");
 }
 
 /** Returns the syntax nodes of all user code in the scripts of `roles`. */

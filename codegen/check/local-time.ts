@@ -1,11 +1,12 @@
-/**
- * Warns of local time in code whose results devices compare. It is not an error, because the
- * program is correct while its devices share a time zone.
- */
+/** Finds local time in code whose results devices compare (AURA1810). */
 import { ts } from "ts-morph";
 import { isDated } from "../../dsl/model/dates.ts";
 import { allSteps } from "../../dsl/model/global.ts";
 import { commonCode } from "./actions.ts";
+import { schemasOf } from "./schemas.ts";
+import { codeErrors } from "./shared-code.ts";
+import type { CodeFault, UsedCode } from "./shared-code.ts";
+import type { SourceProblem } from "../problem.ts";
 import { dateArguments, localTimeAt } from "../reach/ambient.ts";
 import { findMatchingCause } from "../reach/determinism.ts";
 import type { Nondeterminism } from "../reach/determinism.ts";
@@ -13,7 +14,7 @@ import { graphOf } from "../reach/graph.ts";
 import type { ModuleGraph } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
-import { expressionOf, placeOfNode } from "../read/source.ts";
+import { expressionOf } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 import {
   acceptsDates,
@@ -30,45 +31,40 @@ const SCHEMA_ADVICE =
   "Pass the instant as a Date, or as a text whose schema requires a zone, such as z.iso.datetime({ offset: true }); or append Z or an offset";
 const ZONELESS = "a Date made from a text that may have no zone";
 
-/**
- * Returns a warning for each schema, `accept` or shared function that depends on the device's time
- * zone.
- * @param named shortens a file's path
- */
-export function localTimeWarnings(
-  choreography: SourceChoreography,
-  named: (path: string) => string,
-): readonly string[] {
-  const { global, params, file } = choreography;
-  if (isBuiltIn(file)) return [];
-  const steps = allSteps(global.steps);
-  const codes = steps.flatMap((step): readonly unknown[] => [
-    ...commonCode(step),
-    "event" in step && step.event,
-    "accept" in step && step.accept,
-  ]);
-  const schemas = new Set([params, ...steps.map((step) => "event" in step && step.event)]);
-  const dates = new Set(steps.filter(isDated).map(({ until }) => until));
-  return [params, ...codes].filter(isCode).flatMap((code) => {
-    const expression = expressionOf(code);
-    if (expression === undefined) return [];
-    const [root, graph] = [expression.compilerNode, graphOf(expression.getSourceFile())];
-    const warning = (found: Nondeterminism | undefined, advice: string): string | undefined => {
-      if (found === undefined) return undefined;
-      const place = placeOfNode(found.node);
-      return `${named(place.file)}:${place.line}:${place.column}: ${found.what} follows the device's time zone, so devices can disagree. ${advice}.`;
-    };
-    const parsed = dates.has(code)
-      ? findZonelessText(root, graph, [sharedContext(choreography)])
-      : schemas.has(code)
-        ? findZonelessInput(root, graph)
-        : undefined;
-    return (
-      warning(findMatchingCause(root, graph, localTimeAt), UTC_ADVICE) ??
-      warning(parsed, SCHEMA_ADVICE) ??
-      []
-    );
-  });
+/** Returns an error for each schema, `accept` or shared function that depends on the device's time zone. */
+export function localTimeErrors(choreography: SourceChoreography): readonly SourceProblem[] {
+  if (isBuiltIn(choreography.file)) return [];
+  const errorsIn = (used: UsedCode, findParsed?: ParsedTextSearch): readonly SourceProblem[] =>
+    codeErrors("AURA1810", faultIn(used, findParsed), used, choreography);
+  const inDate: ParsedTextSearch = (root, graph) =>
+    findZonelessText(root, graph, [sharedContext(choreography)]);
+  return [
+    ...schemasOf(choreography).flatMap((used) => errorsIn(used, findZonelessInput)),
+    ...allSteps(choreography.global.steps).flatMap((step) =>
+      [...commonCode(step), "accept" in step && step.accept]
+        .filter(isCode)
+        .flatMap((code) =>
+          errorsIn({ code, step }, isDated(step) && code === step.until ? inDate : undefined),
+        ),
+    ),
+  ];
+}
+
+type ParsedTextSearch = (root: ts.Node, graph: ModuleGraph) => Nondeterminism | undefined;
+
+function faultIn({ code }: UsedCode, findParsed?: ParsedTextSearch): CodeFault | undefined {
+  const expression = expressionOf(code);
+  if (expression === undefined) return undefined;
+  const [root, graph] = [expression.compilerNode, graphOf(expression.getSourceFile())];
+  const local = findMatchingCause(root, graph, localTimeAt);
+  const found = local ?? findParsed?.(root, graph);
+  return (
+    found && {
+      node: found.node,
+      what: `${found.what} follows the device's time zone, so devices can disagree`,
+      todo: local ? UTC_ADVICE : SCHEMA_ADVICE,
+    }
+  );
 }
 
 function callsIn(root: ts.Node, graph: ModuleGraph): readonly ts.CallExpression[] {

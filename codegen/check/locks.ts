@@ -1,5 +1,5 @@
 /**
- * Warns of locks that pass the rules but exclude nobody, block their own session, or expire while
+ * Finds locks that pass the rules but exclude nobody, block their own session, or expire while
  * they are held (AURA1530 to AURA1533).
  * An `acquire` or `release` step names a lock for the static checks, and calls a choreography that
  * does the work. At run time the real lock is identified by the `operation` in that call's params,
@@ -9,6 +9,7 @@ import { sameCode } from "../../dsl/model/code.ts";
 import { allSteps, calleesIn, partsOf } from "../../dsl/model/global.ts";
 import type { Acquire, Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
 import { isUnbounded, lengthOf } from "../../dsl/model/length.ts";
+import { stepsWithin } from "../../dsl/model/nested-steps.ts";
 import { constantOf } from "./durations.ts";
 import { fieldOf, operationOf } from "./operations.ts";
 import { expressionOf } from "../read/source.ts";
@@ -23,7 +24,7 @@ type AcquireStep = Acquire<unknown>;
 const TAKE_LOCK = "take-lock";
 const GIVE_LOCK = "give-lock";
 
-/** Returns all lock warnings for the choreography `global`. */
+/** Returns all lock errors for the choreography `global`. */
 export function lockRisks(global: Callee): readonly Risk[] {
   return [
     releasesThatAcquire,
@@ -63,6 +64,8 @@ function releasesThatAcquire({ steps }: Callee): readonly Risk[] {
  * under another name. The deadlock rules compare names, and would miss it.
  */
 function aliasedLocks({ steps }: Callee): readonly Risk[] {
+  // The rules against deadlock compare nothing unless two locks can be held at once.
+  if (!canHoldTwo(steps)) return [];
   const all = allSteps(steps);
   const takenIn = (step: Step): readonly AcquireStep[] => {
     if (step.verb === "acquire") return [step];
@@ -92,6 +95,19 @@ function aliasedLocks({ steps }: Callee): readonly Risk[] {
       )
       .slice(0, 1),
   );
+}
+
+function canHoldTwo(steps: Steps<unknown>): boolean {
+  const takesLock = (some: Steps<unknown>): boolean =>
+    stepsWithin(some).some(({ verb }) => verb === "acquire");
+  return allSteps(steps).some((step) => {
+    if (step.verb === "parallel")
+      return step.blocks.filter((block) => takesLock(block.steps)).length > 1;
+    if (step.verb === "call") return canHoldTwo(step.callee.steps);
+    if (step.verb !== "acquire") return false;
+    const held = stepsWhileHeld(stepsAfter(step, steps) ?? [], step.lock);
+    return takesLock(held.filter((each) => "callee" in each));
+  });
 }
 
 /**
@@ -151,7 +167,7 @@ function releasedEarly({ steps }: Callee): readonly Risk[] {
       ),
     );
     if (acquire.callee.name === TAKE_LOCK) releasingProtocols.add(GIVE_LOCK);
-    // `plainCallsThatLock` already warns of a call to the choreography that takes the lock.
+    // `plainCallsThatLock` already reports a call to the choreography that takes the lock.
     releasingProtocols.delete(acquire.callee.name);
     const held = operationIn(acquire.params);
     const mayRelease = (step: Step): boolean => {

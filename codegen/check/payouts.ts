@@ -1,5 +1,5 @@
 /**
- * Warns of steps whose timeout would end a session after a commit point but before a later side
+ * Finds steps whose timeout would end a session after a commit point but before a later side
  * effect (AURA1432). A commit point is a message with `commits: true`, after which earlier side
  * effects are never undone.
  * For example, a shop charges a card, commits, waits for the customer's message, and then refunds a
@@ -22,6 +22,7 @@ import { isInterrupting, isRace, openingSteps } from "../../dsl/model/races.ts";
 import { readsOf } from "../read/reads.ts";
 import type { SourceCode } from "../read/source.ts";
 import { commonCode } from "./actions.ts";
+import { hasEffect } from "./flow.ts";
 import type { Risk } from "./risks.ts";
 
 type Step = GlobalStep<unknown>;
@@ -37,7 +38,7 @@ interface Surroundings {
   /** A side effect of the role that can follow the sequence of steps being checked. */
   readonly effect?: Step | undefined;
   /**
-   * The first steps of the branches of all choices. They cannot be made optional, so their warning
+   * The first steps of the branches of all choices. They cannot be made optional, so their error
    * gives other advice.
    */
   readonly firsts: ReadonlySet<Step>;
@@ -46,7 +47,7 @@ interface Surroundings {
 }
 
 /**
- * Returns one warning for each step that can time out between a role's commit point and a later
+ * Returns one error for each step that can time out between a role's commit point and a later
  * side effect of that role.
  */
 export function payoutRisks(global: GlobalType<SourceCode>): readonly Risk[] {
@@ -80,7 +81,7 @@ function risksIn(steps: Steps<unknown>, outer: Surroundings): readonly Risk[] {
 }
 
 /**
- * Returns the warning for a single step, or the warnings for the steps inside a loop, choice, race
+ * Returns the error for a single step, or the errors for the steps inside a loop, choice, race
  * or parallel step.
  */
 function risksAt(step: Step, context: Surroundings): readonly Risk[] {
@@ -165,9 +166,4 @@ function calleeRoleOf(
   role: string | undefined,
 ): string | undefined {
   return Object.keys(roles).find((name) => roles[name] === role);
-}
-
-/** Returns whether the step declares a side effect, with `once` or `undo`. */
-function hasEffect(step: Step): boolean {
-  return "once" in step || "undo" in step;
 }

@@ -1,5 +1,5 @@
 /**
- * Warns of race blocks that time out, stay open or win when the programmer would not expect it
+ * Finds race blocks that time out, stay open or win when the programmer would not expect it
  * (AURA1324, AURA1325, AURA1328). A race runs blocks concurrently, and one role, its arbiter,
  * records which ended first. A block loses if a required message times out.
  * A first message with `interrupts` has no deadline of its own, and stays open while another block
@@ -21,17 +21,26 @@ import type { Risk } from "./risks.ts";
 
 type Block = Branch<unknown>;
 
-export function raceRisks({ steps }: GlobalType<unknown>): readonly Risk[] {
+export function raceRisks(global: GlobalType<unknown>): readonly Risk[] {
+  return blocksIn(global).flatMap(([block, rivals, race]) => earlyTimeouts(block, rivals, race));
+}
+
+export function raceWarnings(global: GlobalType<unknown>): readonly Risk[] {
+  return blocksIn(global).flatMap(([block, rivals, race]) => [
+    ...openingSteps(block).flatMap((step) => lateTimeout(step, block, rivals, race)),
+    ...optionalEnd(block),
+  ]);
+}
+
+function blocksIn({
+  steps,
+}: GlobalType<unknown>): readonly (readonly [Block, rivals: readonly Block[], Race<unknown>])[] {
   return allSteps(steps)
     .filter(isRace)
     .flatMap((race) =>
-      race.blocks.flatMap((block) => {
+      race.blocks.map((block) => {
         const rivals = race.blocks.filter((other) => other !== block && !isInterrupting(other));
-        return [
-          ...earlyTimeouts(block, rivals, race),
-          ...openingSteps(block).flatMap((step) => lateTimeout(step, block, rivals, race)),
-          ...optionalEnd(block),
-        ];
+        return [block, rivals, race] as const;
       }),
     );
 }
@@ -49,7 +58,7 @@ function earlyTimeouts(
   return firstSteps(block.steps).flatMap((step): Risk | [] => {
     if (!isEventStep(step) || step.isHeadWithin !== true || canBeMissing(step)) return [];
     if (isPolled(step, block)) return [];
-    // Warn only if this block looks like an interruption: it has one step, or fewer than the rival,
+    // Refuse only if this block looks like an interruption: it has one step, or fewer than the rival,
     // or the rival sleeps beyond its deadline.
     const rival = rivals.find(
       (other) =>

@@ -1,12 +1,13 @@
 /**
- * A warning about a step of a valid choreography that may not give the protection that it seems to.
+ * A risk: a step of a well-formed choreography that may not do what it seems to. It is an error or
+ * a warning, by its rule, unless an allow comment accepts it.
  */
-import { SyntaxKind } from "ts-morph";
 import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { GlobalStep } from "../../dsl/model/global.ts";
+import type { SourceProblem } from "../problem.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
-import { nodeAt } from "../read/source.ts";
+import { allowAdvice, stepAllows } from "./allow.ts";
 
 export interface Risk {
   readonly code: DiagnosticCode;
@@ -14,11 +15,27 @@ export interface Risk {
   /** The description of the risk. Like `todo`, it is a sentence without a full stop. */
   readonly what: string;
   readonly todo: string;
+  /** The case, which the generator cannot see, in which the step is right as it is. */
+  readonly unless?: string;
+}
+
+/** Returns an error for each of `risks` that its step does not allow. */
+export function riskErrors(
+  risks: readonly Risk[],
+  choreography: SourceChoreography,
+): readonly SourceProblem[] {
+  return notAllowed(risks, choreography).map(({ code, step, what, todo, unless, place }) => ({
+    code,
+    protocol: choreography.global.name,
+    step: step.label,
+    what,
+    todo: `${todo}. ${allowAdvice(code, `in the options of '${step.label}'`, unless)}`,
+    places: [place],
+  }));
 }
 
 /**
- * Formats `risks` as warnings, except those that the step suppresses with an allow comment in its
- * options.
+ * Returns a warning for each of `risks` that its step does not allow.
  * @param named shortens a file's path
  */
 export function riskWarnings(
@@ -26,13 +43,17 @@ export function riskWarnings(
   choreography: SourceChoreography,
   named: (path: string) => string,
 ): readonly string[] {
-  const places: ReadonlyMap<unknown, SourceLocation> = choreography.places;
-  return risks.flatMap(({ code, step, what, todo }) => {
-    const place = places.get(step) ?? choreography.headerPlace;
-    const options = nodeAt(place)
-      ?.getFirstAncestorByKind(SyntaxKind.CallExpression)
-      ?.getArguments()[1];
-    if (options?.getFullText().includes(`@allow ${code}`) === true) return [];
-    return `${named(place.file)}:${place.line}:${place.column}: step ${step.label}: ${what}. ${todo}. (${code})`;
-  });
+  return notAllowed(risks, choreography).map(
+    ({ code, step, what, todo, place }) =>
+      `${named(place.file)}:${place.line}:${place.column}: step ${step.label}: ${what}. ${todo}. (${code})`,
+  );
+}
+
+function notAllowed(
+  risks: readonly Risk[],
+  { places, headerPlace }: SourceChoreography,
+): readonly (Risk & { readonly place: SourceLocation })[] {
+  return risks
+    .map((risk) => ({ ...risk, place: places.get(risk.step) ?? headerPlace }))
+    .filter(({ place, code }) => !stepAllows(place, code));
 }

@@ -1,5 +1,5 @@
 /**
- * Warns of roles that can act while another role is still waiting for vetoes or for a date
+ * Finds roles that can act while another role is still waiting for vetoes or for a date
  * (AURA1630, AURA1634). A `wait` step sleeps until a date (`until`), or for a period in which a
  * role may abort the session (`vetoedBy`). It delays only the roles that run it. Any other role is
  * "unaware" that it has ended until a message reaches it, and may act too early.
@@ -10,6 +10,7 @@
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../../dsl/model/global.ts";
 import type { Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
 import { isRace, rolesIn } from "../../dsl/model/races.ts";
+import { dateText } from "./late-interrupts.ts";
 import type { Risk } from "./risks.ts";
 import { isCode } from "../read/option-text.ts";
 
@@ -83,6 +84,11 @@ class WaitAnalysis {
    * The loop is analysed again until that set stops growing.
    */
   readonly #unawareAtAgain = new Map<string, Unaware>();
+  /** The waits until a date that the analysis has passed, by label. */
+  readonly #dates = new Map<
+    string,
+    { readonly date: string; readonly sleepers: readonly string[] }
+  >();
 
   constructor(roles: readonly string[], option: WaitOption) {
     this.#roles = roles;
@@ -121,7 +127,10 @@ class WaitAnalysis {
       case "wait": {
         if (step[this.#option] === undefined) return before;
         const all = new Map(this.#roles.map((role) => [role, { wait: step.label }]));
-        return without(all, rolesAt(step.at, this.#roles));
+        const sleepers = rolesAt(step.at, this.#roles);
+        if (this.#option === "until")
+          this.#dates.set(step.label, { date: dateText(step.until), sleepers });
+        return without(all, sleepers);
       }
       case "local":
         return this.#recordIfEarly(step, before);
@@ -191,9 +200,17 @@ class WaitAnalysis {
    */
   #recordIfEarly(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
     const open = unaware.get(role);
-    if (open !== undefined && !mentions(step, open.optional))
+    if (open !== undefined && !mentions(step, open.optional) && !this.#hasSlept(role, open.wait))
       this.early.set(step, { ...open, role });
     return without(unaware, [role]);
+  }
+
+  /** Returns whether `role` has had a wait of its own until the date of `wait`. */
+  #hasSlept(role: string, wait: string): boolean {
+    const wanted = this.#dates.get(wait)?.date;
+    return [...this.#dates.values()].some(
+      ({ date, sleepers }) => date === wanted && sleepers.includes(role),
+    );
   }
 
   /**

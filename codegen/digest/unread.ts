@@ -11,7 +11,7 @@ import type { Target } from "../reach/targets.ts";
 export interface UnreadImport {
   /** The first use of the import. */
   readonly use: ts.Node;
-  /** The reason for the warning, such as `the import "x" does not resolve`. */
+  /** The reason for the error, such as `the import "x" does not resolve`. */
   readonly cause: string;
 }
 

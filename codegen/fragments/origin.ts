@@ -35,19 +35,32 @@ export function textOf(pieces: readonly Piece[]): string {
  * Returns the position in the user's source that `node` comes from. Lines and columns count from 1.
  */
 export function originOf(node: ts.Node): SourceLocation {
-  let file = node.getSourceFile();
+  const { file, position } = offsetOf(node);
+  const { line, character } = file.getLineAndCharacterOfPosition(position);
+  return { file: file.fileName, line: line + 1, column: character + 1 };
+}
+
+/** Returns the innermost node of the user's source that `node` comes from. */
+export function originalNodeOf(node: ts.Node): ts.Node {
+  if (!origins.has(node.getSourceFile())) return node;
+  const { file, position } = offsetOf(node);
+  const innermost = (outer: ts.Node): ts.Node =>
+    outer.forEachChild((child) =>
+      child.pos <= position && position < child.end ? innermost(child) : undefined,
+    ) ?? outer;
+  return innermost(file);
+}
+
+function offsetOf(node: ts.Node): { readonly file: ts.SourceFile; readonly position: number } {
   let position = node.getStart();
-  for (const piece of origins.get(file) ?? []) {
+  for (const piece of origins.get(node.getSourceFile()) ?? []) {
     if (position < piece.text.length) {
       const isCopy = piece.file.text.startsWith(piece.text, piece.start);
-      file = piece.file;
-      position = piece.start + (isCopy ? position : 0);
-      break;
+      return { file: piece.file, position: piece.start + (isCopy ? position : 0) };
     }
     position -= piece.text.length;
   }
-  const { line, character } = file.getLineAndCharacterOfPosition(position);
-  return { file: file.fileName, line: line + 1, column: character + 1 };
+  return { file: node.getSourceFile(), position };
 }
 
 /** Returns the error for a fragment that cannot be expanded, located at the origin of `node`. */

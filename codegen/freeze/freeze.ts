@@ -19,8 +19,6 @@ import { generatedFolder } from "../read/source.ts";
 import { roleProtocolFile } from "../files/script-names.ts";
 import { makeFolder, onDisk } from "../files/text-file.ts";
 import { withResolvableImports } from "../project/turbopack.ts";
-import { importWarnings } from "../check/imports.ts";
-import { requireReadableImports } from "../check/warnings.ts";
 import { Copies } from "./copy.ts";
 import { javaScriptToConvert, isJavaScript } from "./javascript.ts";
 import { isWithin, sourcesFrom } from "./sources.ts";
@@ -115,14 +113,11 @@ export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptio
     entry: displayPath(entry),
     copied: sources.map((each) => displayPath(each.path)).sort(),
     isContract: choreographies.some(({ global }) => hasPassedAction(global.steps)),
-    warnings: [
-      ...new Set(choreographies.flatMap((each) => importWarnings(each, displayPath))),
-      ...sources.flatMap((each) =>
-        warningsOf(each, toConvert.includes(each)).map(
-          (text) => `${displayPath(each.path)} ${text}.`,
-        ),
+    warnings: sources.flatMap((each) =>
+      warningsOf(each, toConvert.includes(each)).map(
+        (text) => `${displayPath(each.path)} ${text}.`,
       ),
-    ],
+    ),
   };
 }
 
@@ -171,9 +166,9 @@ function currentChoreographies(path: string, cwd: string): readonly SourceChoreo
   } = compile(onDisk(file, () => openProject().addSourceFileAtPath(path)));
   if (problem !== undefined) throw errorOf(withFiles(problem, (each) => relative(cwd, each)));
   if (choreographies.length === 0) throw noChoreography(file);
-  const { outcomes } = generate({ files: [file], cwd, check: true });
+  const { outcomes, refused } = generate({ files: [file], cwd, check: true });
+  if (refused[0] !== undefined) throw refused[0];
   if (outcomes.every(({ status }) => status !== "outdated")) return choreographies;
-  requireReadableImports(choreographies, (each) => relative(cwd, each));
   throw invalid(
     `the scripts of ${file} are not current`,
     `To freeze a deployed version, restore its sources first; to freeze these sources, run aura generate ${file}`,

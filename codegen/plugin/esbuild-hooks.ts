@@ -35,8 +35,10 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
     hasListedWatchFiles = false;
     const misresolved = await scripts.misresolved(bundler);
     return {
-      errors: scripts.failures.map((failure) => messageOf(failure, scripts.root)),
-      warnings: [...scripts.warnings, ...misresolved].map((text) => ({ text })),
+      errors: [...scripts.failures, ...misresolved].map((failure) =>
+        messageOf(failure, scripts.root),
+      ),
+      warnings: scripts.warnings.map((text) => ({ text })),
     };
   });
   // This hook only registers files to watch. Since it returns no contents, the next loader handles

@@ -5,9 +5,10 @@ import { resolveSourceFiles, generateAll } from "../generate.ts";
 import type { GenerateOutcome, Generation } from "../generate.ts";
 import { sourcesIn } from "../project/generated-files.ts";
 import { problemLines, withFiles } from "../problem.ts";
+import type { SourceProblem } from "../problem.ts";
 import { packageFolder, projectFiles } from "../project/project-files.ts";
 import type { ProjectFiles } from "../project/project-files.ts";
-import { ImportCheck } from "../check/imports.ts";
+import { bundlerErrors } from "../check/imports.ts";
 import { digestOf } from "../digest/digest.ts";
 import { Inputs, asInput } from "../files/inputs.ts";
 import { graphOf } from "../reach/graph.ts";
@@ -129,24 +130,25 @@ export class LiveScripts {
   }
 
   /**
-   * Returns a warning for each import that the digests cover, if the bundler takes it from other
+   * Returns a failure for each import that the digests cover, if the bundler takes it from other
    * code. Following the bundler would give other digests than `aura generate` does.
    */
-  async misresolved(bundler: BundlerResolve): Promise<readonly string[]> {
+  async misresolved(bundler: BundlerResolve): Promise<readonly Failure[]> {
     const choreographies = new Set(this.#generation.locals.map(({ choreography }) => choreography));
-    const imports = [...choreographies].flatMap((each) => digestOf(each).imports);
     const found = await Promise.all(
-      imports.map(async (each) => {
-        const path = await bundler(each.specifier, resolve(each.from.fileName))
-          .then((file) => (file === undefined ? file : realpathSync(file)))
-          // The bundler itself reports an import that it cannot resolve.
-          .catch(() => undefined);
-        const check = new ImportCheck(each, (file) => relative(this.root, file));
-        return path === undefined ? [] : check.bundledAs(path.replaceAll(sep, "/"));
-      }),
+      [...choreographies].flatMap((choreography) =>
+        digestOf(choreography).imports.map(async (each) => {
+          const path = await bundler(each.specifier, resolve(each.from.fileName))
+            .then((file) => (file === undefined ? file : realpathSync(file)))
+            // The bundler itself reports an import that it cannot resolve.
+            .catch(() => undefined);
+          if (path === undefined) return [];
+          return bundlerErrors(choreography, each, path.replaceAll(sep, "/"));
+        }),
+      ),
     );
-    const reported = new Set(this.warnings.map(withoutPlace));
-    return [...new Set(found.flat())].filter((warning) => !reported.has(withoutPlace(warning)));
+    const failures = found.flat().map((problem) => this.#failureOf(problem));
+    return [...new Map(failures.map((each) => [each.message, each])).values()];
   }
 
   /** The code that must stay out of browser bundles. */
@@ -217,18 +219,15 @@ export class LiveScripts {
     ];
     const legacyDigests = this.#legacyDigests;
     this.#generation = generateAll({ paths, folders, isNamed, cwd, check: false, legacyDigests });
-    this.failures = this.#generation.problems.map((problem) => ({
-      message: problemLines(withFiles(problem, named)).join("\n"),
-      place: problem.places[0],
-    }));
-    // Reading the imported modules makes them inputs, also those that only a warning depends on.
+    this.failures = this.#generation.problems.map((problem) => this.#failureOf(problem));
+    // Reading the imported modules makes them inputs, also those that only a check depends on.
     for (const source of this.#generation.sources) graphOf(source).modules();
   }
-}
 
-/** The generator and a bundler can reach one stale file through different imports. */
-function withoutPlace(warning: string): string {
-  return warning.replace(/^.*?:\d+:\d+: /, "");
+  #failureOf(problem: SourceProblem): Failure {
+    const lines = problemLines(withFiles(problem, (path) => relative(this.root, path)));
+    return { message: lines.join("\n"), place: problem.places[0] };
+  }
 }
 
 function validateOptions(options: PluginOptions): PluginOptions {

@@ -70,10 +70,9 @@ export class DevServer {
       : [];
   }
 
-  /** Warns if Vite takes an import of the generated module `id` from other code than its digest. */
-  async transforming(id: string, bundler: BundlerResolve): Promise<void> {
-    if (basename(dirname(id)) === generatedFolder)
-      this.#warn(await this.#scripts.misresolved(bundler));
+  /** Returns the imports that Vite takes from other code than a digest, if `id` is a generated module. */
+  async misresolvedFor(id: string, bundler: BundlerResolve): Promise<readonly Failure[]> {
+    return basename(dirname(id)) === generatedFolder ? this.#scripts.misresolved(bundler) : [];
   }
 
   /**

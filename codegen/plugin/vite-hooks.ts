@@ -41,8 +41,9 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
       if (this.meta.watchMode)
         this.addWatchFile((trigger ??= rebuildTrigger(scripts, logError)).file);
       const misresolved = await scripts.misresolved(resolverOf(this, cacheFolder));
-      for (const warning of [...scripts.warnings, ...misresolved]) this.warn(warning);
-      if (scripts.failures.length > 0) this.error(errorOf(scripts.failures));
+      for (const warning of scripts.warnings) this.warn(warning);
+      const failures = [...scripts.failures, ...misresolved];
+      if (failures.length > 0) this.error(errorOf(failures));
     },
     resolveId(id, _importer, hookOptions) {
       // Fail the import with the generator's errors. Otherwise the page would run a stale script,
@@ -54,7 +55,8 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
     async transform(_code, id, hookOptions) {
       const leaks = hookOptions?.ssr === true ? [] : (dev?.leaksIn(id) ?? []);
       if (leaks.length > 0) this.error(errorOf(leaks));
-      await dev?.transforming(id, resolverOf(this, cacheFolder));
+      const misresolved = (await dev?.misresolvedFor(id, resolverOf(this, cacheFolder))) ?? [];
+      if (misresolved.length > 0) this.error(errorOf(misresolved));
     },
     async handleHotUpdate({ file, read }) {
       return dev?.changed(file, read);

@@ -54,7 +54,8 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
       hasLeak = leaks.length > 0;
       compilation.errors.push(...leaks.map(errorOf));
       const misresolved = await scripts.misresolved(bundler);
-      compilation.warnings.push(...[...scripts.warnings, ...misresolved].map(errorOf));
+      compilation.errors.push(...misresolved.map(({ message }) => errorOf(message)));
+      compilation.warnings.push(...scripts.warnings.map(errorOf));
     });
   });
 }

@@ -10,6 +10,11 @@ import { generatedFolder } from "../read/source.ts";
  */
 export const frozenManifest = "aura-frozen.json";
 
+export function isFrozen(path: string): boolean {
+  const folder = dirname(path);
+  return folder !== path && (existsSync(join(folder, frozenManifest)) || isFrozen(folder));
+}
+
 export const skippedFolders: ReadonlySet<string> = new Set([
   "node_modules",
   "dist",

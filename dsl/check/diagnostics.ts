@@ -92,15 +92,42 @@ const sourceRules = Object.freeze({
       "branch's value may belong to another iteration, so steps at everyone cannot read it.",
   },
   AURA1809: {
-    rule: "warning",
+    rule: "risk",
     title: "The imports that the digest depends on resolve.",
     explanation:
       "The digest covers your schemas and shared computations, also in workspace packages. If " +
       "one of them is missing or not built, the digest may differ from that of a complete " +
       "build, and the two would share no session. Install dependencies and build workspace " +
-      "packages before aura generate. The warning also tells of code that the application may " +
+      "packages before aura generate. The rule also covers code that the application may " +
       "run in place of the digested code: a build that is older than its source, or a file that " +
-      "another tsconfig, an export condition or the bundler selects.",
+      "another tsconfig, an export condition or the bundler selects. If both are the same code, " +
+      "write // @allow AURA1809 above the import, or in the header for all imports.",
+  },
+  AURA1810: {
+    rule: "risk",
+    title: "Shared code does not use local time.",
+    explanation:
+      "Devices in different time zones would compute different dates, or reject each other's " +
+      "messages. Use the UTC methods, and pass a Date or a text with a zone. If all devices " +
+      "share one zone, write // @allow AURA1810 in the step's options, or in the header for params.",
+  },
+  AURA1811: {
+    rule: "risk",
+    title: "A schema gives the same result on every device.",
+    explanation:
+      "Each device checks a payload again, also in a replay. A schema that reads a clock, " +
+      "randomness or the environment can then reject what an honest sender has sent. Make such " +
+      "checks in accept, and return uncounted. To keep the check, write // @allow AURA1811 in " +
+      "the step's options, or in the header for params.",
+  },
+  AURA1812: {
+    rule: "risk",
+    title: "The protocol of one role loads no action of another.",
+    explanation:
+      "A page imports its own role's protocol so that it gets none of the server's code. A " +
+      "module that holds actions of both roles is delivered whole. Give each role's actions a " +
+      "module of their own. The rule applies once the project imports that protocol. If the code " +
+      "is no secret, write // @allow AURA1812 in the header.",
   },
   AURA1830: {
     rule: "source",

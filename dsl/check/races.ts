@@ -53,7 +53,7 @@ export const raceRules = Object.freeze({
       "the race, read the step's value, which is undefined if its block has lost.",
   },
   AURA1324: {
-    rule: "warning",
+    rule: "risk",
     title: "The first message of a block stays open while the other blocks run.",
     explanation:
       "A block that times out loses. With a within of a minute in the header, a player could not " +
@@ -93,7 +93,7 @@ export const raceRules = Object.freeze({
       "// @allow AURA1328 in its options.",
   },
   AURA1329: {
-    rule: "warning",
+    rule: "risk",
     title: "An interrupt cannot win after the date at which another block ends.",
     explanation:
       "A date takes effect only once its step is reached. In first ( Pay . CheckIn || Cancel ), " +

@@ -1,5 +1,5 @@
 /**
- * The catalogue of warnings about locks and vetoes that may protect nothing, misleading steps, and
+ * The catalogue of risks and warnings: locks and vetoes that may protect nothing, misleading steps, and
  * streams (loops without a bound) that may exhaust memory. The checks themselves are in the
  * generator.
  */
@@ -15,18 +15,19 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "when a device has written 65,536.",
   },
   AURA1431: {
-    rule: "warning",
-    title: "A stream with side effects has a commit point.",
+    rule: "risk",
+    title: "A stream commits its side effects, and a loop does so before it pauses.",
     explanation:
       "A cancellation or one failed step ends a stream, and then undoes or reports the side " +
       "effects of its earlier iterations too. Steps with an undo also stay in memory until then. " +
       "Give commits: true to a message right after the side effects: a cancellation during a wait " +
-      "between them would still undo them. It covers another role's side effects only if that " +
+      "or a race between them would still undo them, also in a bounded loop. It covers another role's side effects only if that " +
       "role's messages lead to it. A race's block and an optional call cannot commit, so put the " +
-      "race or the call inside the stream, and the commit point outside the race or the call.",
+      "race or the call inside the stream, and the commit point outside the race or the call. " +
+      "If the effect is meant to be undone until then, as a reservation is, write // @allow AURA1431 in the loop's options.",
   },
   AURA1432: {
-    rule: "warning",
+    rule: "risk",
     title: "No step can time out between a commit point and a later side effect.",
     explanation:
       "A timeout ends the session without a stall. A payment before the commit " +
@@ -45,15 +46,25 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "after the first checkpoint, not even the result. The option changes the " +
       "digest. To do without it, write // @allow AURA1433 in the loop's options.",
   },
+  AURA1434: {
+    rule: "risk",
+    title: "A session whose last required message is missing undoes its side effects.",
+    explanation:
+      "Among peers, the messages of a family, or of a role with even one optional message, do not " +
+      "count when the devices decide whether to undo. A role that does not wait for such a " +
+      "message can complete, and that keeps every side effect. Let the message's receiver answer " +
+      "with a required message to everyone. If a server always plays a single-device role, it " +
+      "decides instead: write // @allow AURA1434 in the message's options.",
+  },
   AURA1530: {
-    rule: "warning",
+    rule: "risk",
     title: "A release does not run the choreography that takes the lock.",
     explanation:
       "Running the acquire's choreography again with the same params asks for the lock a second " +
       "time, and leaves it held. Name the choreography that releases it, such as giveLock.",
   },
   AURA1531: {
-    rule: "warning",
+    rule: "risk",
     title: "One lock has one name.",
     explanation:
       "The rules against deadlock compare the lock options of steps, while devices compare the " +
@@ -61,16 +72,16 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "for each operation, also in the choreographies that you call.",
   },
   AURA1532: {
-    rule: "warning",
+    rule: "risk",
     title: "A lock is taken with acquire and released with release.",
     explanation:
       "After a plain call, nothing checks that every path releases the lock, or that other " +
       "roles act only once it is held. A plain call that releases a held lock leaves the steps " +
       "after it unprotected. Use acquire and release. A choreography that returns the grant " +
-      "to its caller gets no warning.",
+      "to its caller is not refused.",
   },
   AURA1533: {
-    rule: "warning",
+    rule: "risk",
     title: "A lease outlasts the waits under its lock.",
     explanation:
       "A lock ends with its lease, and another device can then take it while this session " +
@@ -78,7 +89,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "at one epoch a second. The lease also runs while the lock is being granted, so leave a margin.",
   },
   AURA1630: {
-    rule: "warning",
+    rule: "risk",
     title: "No role acts while another waits for vetoes.",
     explanation:
       "A role skips a wait that is at another role, so it takes its next step at once, and a " +
@@ -88,26 +99,27 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "whichever role takes it: move it after the wait.",
   },
   AURA1631: {
-    rule: "warning",
+    rule: "risk",
     title: "An empty message that is its sender's decision has an action.",
     explanation:
       "A message without a schema needs no action, and is then sent at once: an optional Cancel " +
       "always cancels. With a schema, the compiler requires an action. The generator cannot see " +
-      "passed actions, so if the role passes ask or a function, or the message only shows that " +
-      "its sender is online, write // @allow AURA1631 in the step's options.",
+      "passed actions, so if the role passes ask or a function, write // @allow AURA1631 in the " +
+      "step's options. An acknowledgement is exempt, and is known by its label, such as Ack, " +
+      "Received or Heartbeat, or Ok or Done in a reply.",
   },
   AURA1632: {
-    rule: "warning",
+    rule: "risk",
     title: "A step's own within outlasts the earlier steps that its receiver does not see.",
     explanation:
       "A step's own within counts from when the receiver begins to wait, which can be days " +
       "before the author can act. Leave it out, since the header's within allows for earlier " +
       "steps; or raise it; or send the earlier message to this receiver too. Only literal " +
-      "amounts are counted, and steps that all have the same deadline get no warning. If the " +
+      "amounts are counted, and steps that all have the same deadline pass. If the " +
       "limit is meant for all of these steps together, write // @allow AURA1632 in the step's options.",
   },
   AURA1633: {
-    rule: "warning",
+    rule: "risk",
     title: "A loop with side effects sleeps until a new date in each iteration.",
     explanation:
       "A wait until a date that has passed ends at once, so the remaining iterations would charge " +
@@ -115,7 +127,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "If the loop always ends at that date, write // @allow AURA1633 in the wait's options.",
   },
   AURA1634: {
-    rule: "warning",
+    rule: "risk",
     title: "No role acts before a date that another role waits for.",
     explanation:
       "A role skips a wait that is at another role, so its next prompt opens, or its action runs, " +

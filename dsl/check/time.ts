@@ -49,12 +49,12 @@ export const timeRules = Object.freeze({
       "family that can veto in vetoedBy.",
   },
   AURA1606: {
-    rule: "warning",
+    rule: "risk",
     title: "A number in within or epochs counts epochs, not milliseconds.",
     explanation:
       "An epoch is one second by default, so within: 30_000 waits for more than eight hours. " +
-      'Write a duration such as "30s". If the long wait is intended, put /** @epochs */ before ' +
-      "the option or its constant. The comment does not change the digest.",
+      'Write a duration such as "30s". If the long wait is intended, write // @allow AURA1606 in ' +
+      "the step's options or the header. A constant that counts epochs can say so with /** @epochs */.",
   },
   AURA1607: {
     rule: "C11",

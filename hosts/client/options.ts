@@ -17,6 +17,7 @@ import { invalid } from "./errors.ts";
 import { otherRoles } from "../wire/roles.ts";
 import { requireAccountable } from "../wire/storage-choice.ts";
 import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
+import { requireStreamActions } from "../../runtime/session/open/stream-undos.ts";
 
 /** The options of `connect` as the caller passed them. `ConnectOptions` documents each. */
 export interface GivenOptions extends OrphanHandlers {
@@ -68,7 +69,7 @@ export function checked(
   requireKeyless(protocol, "connect");
   otherRoles(protocol, roles, room !== undefined);
   const bound = bindRoles(protocol.scripts, roles, actionsForVersion(protocol, options.actions));
-  if (folder === undefined) requireNewParams(protocol, options);
+  if (folder === undefined) requireNewSession(protocol, options);
   if (!/^wss?:/i.test(url) || !URL.canParse(url))
     throw invalid(
       "invalid server URL",
@@ -100,10 +101,14 @@ function earlierScripts(
 }
 
 /**
- * Validates the params of a new session. A session resumed from a folder skips this, because its
- * params were already accepted.
+ * Validates the params and actions of a new session. A session resumed from a folder skips this,
+ * because it must finish as it began.
  */
-export function requireNewParams(protocol: AnyProtocol, { room, params }: GivenOptions): void {
+export function requireNewSession(
+  protocol: AnyProtocol,
+  { room, params, role, actions }: GivenOptions,
+): void {
+  requireStreamActions(protocol, [role].flat(), actions);
   if (room === undefined || params !== undefined) requireParams(protocol, params ?? {});
 }
 

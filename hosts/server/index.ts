@@ -227,8 +227,16 @@ class ProtocolService implements WorkflowService {
       });
     this.#sessions = new ServedSessions(context, location ?? serverKey(secretKey ?? random(32)));
     this.#reception = new Reception(context, this.#sessions);
-    this.ready = this.#sessions.store.open().then(() => undefined);
+    this.ready = this.#sessions.store.open().then(() => this.#requireWork());
     this.ready.catch((error: unknown) => this.#closing ?? this.#sessions.reportSeldom(error));
+  }
+
+  /** A service that can begin no session is only of use while stored ones have to finish. */
+  async #requireWork(): Promise<void> {
+    const { undeclaredUndo, reporter } = this.#context;
+    if (undeclaredUndo === undefined) return;
+    if ((await listActive(this.#sessions)).length === 0) throw undeclaredUndo;
+    reporter.error(undeclaredUndo);
   }
 
   get publicKey(): string {

@@ -22,6 +22,7 @@ import { cheatersOf, freeStepsOf } from "./cheaters.ts";
 import type { CheatersOf, MessageNames, RolesOf } from "./cheaters-type.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 import type { PublicPackage } from "../../dsl/model/keys.ts";
+import { requireDeclaredUndos } from "../session/open/stream-undos.ts";
 
 /** The kind of each role, as in a generated protocol's `roles`. */
 type RoleKinds = Readonly<Record<string, "one" | "many">>;
@@ -198,6 +199,7 @@ export function trialOf({
 export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsByRole {
   if (actions === undefined) return scripts;
   const bound = requireNoPrompts(bindRoles(scripts, Object.keys(scripts), actions));
+  requireDeclaredUndos(bound);
   return Object.fromEntries(bound.map((script) => [script.role, script]));
 }
 

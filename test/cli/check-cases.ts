@@ -285,17 +285,50 @@ export const poll = choreography("poll", { roles: { chair: one, clerk: one, gues
   },
 ];
 
-/** Choreographies that are accepted with a warning. */
-export const warningCases: readonly Pick<FileCase, "code" | "text" | "says">[] = [
+const MILLISECONDS =
+  'within is 30000 epochs, which is about 8 hours at one second each. If you meant milliseconds, write within: "30s". If this is intended, write // @allow AURA1606';
+const withZod = (...edits: Parameters<typeof edited>): string =>
+  `import * as z from "zod";\n${edited(...edits)}`;
+
+/** Choreographies that get a warning, or an error that an allow comment lifts. */
+export const riskCases: readonly (Pick<FileCase, "code" | "text" | "says"> & {
+  readonly others?: Readonly<Record<string, string>>;
+})[] = [
   {
     code: "AURA1606",
     text: edited(["ask, within: 5", "ask, within: 30_000"]),
-    says: 'warning: poll.ts:10:70: within is 30000 epochs, which is about 8 hours at one second each. If you meant milliseconds, write within: "30s". To keep this wait and the digest, write /** @epochs */ before within. (AURA1606)',
+    says: `poll.ts:10:70: step Ask: ${MILLISECONDS} in the options of 'Ask'. (AURA1606)`,
+  },
+  {
+    code: "AURA1606",
+    text: edited(["abort: AbortPoll", "within: 30_000, abort: AbortPoll"]),
+    says: `poll.ts:8:11: ${MILLISECONDS} in the header. (AURA1606)`,
   },
   ...protectionCases,
   {
     code: "AURA1809",
     text: edited(['"./parts.ts"', '"@shop/rules"']),
-    says: 'warning: poll.ts:8:10: the import "@shop/rules" does not resolve, so the digest may differ from that of a complete build. Install or build it, or correct the import; then run aura generate. (AURA1809)',
+    says: 'poll.ts:8:10: the import "@shop/rules" does not resolve, so the digest may differ from that of a complete build. Install or build it, or correct the import; then run aura generate. If this is intended, write // @allow AURA1809 in the header. (AURA1809)',
+  },
+  {
+    code: "AURA1810",
+    text: edited(["action: count", "action: () => new Date(2030, 0)"]),
+    says: "poll.ts:12:49: step Count: a Date made from a year and a month follows the device's time zone, so devices can disagree. Use Date.UTC, the getUTC and setUTC methods, or a text that ends in Z. If this is intended, write // @allow AURA1810 in the options of 'Count'. (AURA1810)",
+  },
+  {
+    code: "AURA1810",
+    text: withZod(["type<object>()", "z.object({ at: z.date().min(new Date(2030, 0)) })"]),
+    says: "poll.ts:8:39: a Date made from a year and a month follows the device's time zone, so devices can disagree. Use Date.UTC, the getUTC and setUTC methods, or a text that ends in Z. If this is intended, write // @allow AURA1810 in the header. (AURA1810)",
+  },
+  {
+    code: "AURA1811",
+    text: withZod(["event: Ask", "schema: z.int().refine((at) => at > Date.now())"]),
+    says: "poll.ts:11:72: step Ask: a schema uses the device's clock, so devices can disagree or blame an honest sender. Compute values in the action, and make such checks in accept, returning uncounted. If it cannot affect the result, mark its declaration /** @deterministic */. If this is intended, write // @allow AURA1811 in the options of 'Ask'. (AURA1811)",
+  },
+  {
+    code: "AURA1812",
+    text: edited(),
+    others: { "page.ts": 'export * from "./generated/poll.voter.protocol.js";' },
+    says: `poll.ts:4:21: generated/poll.voter.protocol.ts is not free of other roles' code: it needs AbortPoll, Answer, Ask from "../parts.ts", and so loads parts.ts, which holds code of chair. Move AbortPoll, Answer, Ask to a module that neither holds nor imports that code, or pass those actions at run time. If this is intended, write // @allow AURA1812 in the header. (AURA1812)`,
   },
 ];

@@ -1,7 +1,7 @@
 /** `aura check`, `aura explain` and `aura import`: word for word, at their places. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { fileCases } from "./check-cases.ts";
-import { cooldown, polling, work } from "../codegen/protection-cases.ts";
+import { riskText } from "../codegen/protection-cases.ts";
 import { edited, rightSource, workbench } from "../codegen/workbench.ts";
 import type { Workbench } from "../codegen/workbench.ts";
 import { sampled } from "../seed.ts";
@@ -164,10 +164,10 @@ describe("aura check", () => {
   });
 
   it("lists warnings in JSON apart from the diagnostics", async () => {
-    bench.write("poll.ts", polling("Rest . Work", [cooldown(), work('"clerk"')]));
+    bench.write("poll.ts", riskText("AURA1433"));
     const { code, out } = await bench.aura("check", "--json", "poll.ts");
     expect(code).toBe(0);
-    const warning = expect.stringMatching(/^poll.ts:8:8: step Work: .*\(AURA1630\)$/);
+    const warning = expect.stringMatching(/^poll.ts:7:6: step Next: .*\(AURA1433\)$/);
     expect(JSON.parse(out.join("\n"))).toMatchObject([
       { accepted: true, diagnostics: [], warnings: [warning] },
     ]);

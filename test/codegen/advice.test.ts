@@ -205,7 +205,7 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
       "first ( rec Next { Charge . Paid . Rest . Next } || Quit )",
       race({ Charge: endless, Quit: quit }),
     ],
-    /Put the race inside the loop, around its wait\..*\n.*around its wait\. Outside that race, commit right after an iteration's side effects, before any wait/,
+    /Put the race inside the loop, around its wait\. Outside that race, commit right after an iteration's side effects, before any wait/,
     monthly(commit),
     [
       "rec Next { first ( Rest || Quit ) . { Go . Charge . Paid . Next | Stop } }",
@@ -218,7 +218,7 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
       "first ( rec Next { Charge . Paid . Next } || Quit )",
       race({ Charge: stream(charge() + tell("Paid")), Quit: quit }),
     ],
-    /around a new wait\. \(AURA1430\)\n.*around a new wait\./,
+    /around a new wait\. Outside that race.*\(AURA1431\)/,
     monthly(commit),
   ],
   [

@@ -22,7 +22,7 @@ const right: readonly (readonly [string, string])[] = [
     "an expression that begins anew each time",
     "({ Ask }) => Ask.question.replace(all, ''); const all = /a/g",
   ],
-  ["other packages", "() => where(); import { where } from 'somewhere'"],
+  ["other packages", "() => where(); import { where } from 'zod'"],
 ];
 
 const wrong: readonly (readonly [string, string, string])[] = [
@@ -70,7 +70,8 @@ const wrong: readonly (readonly [string, string, string])[] = [
 ];
 
 const parts = `export const kept = { n: 0 };
-export const reply = () => { kept.n += 1; return {}; };`;
+export const reply = () => { kept.n += 1; return {}; };
+export const AbortPoll = "AbortPoll", Answer = "Answer", Ask = "Ask";`;
 
 describe("what everyone computes", () => {
   let bench: Workbench;

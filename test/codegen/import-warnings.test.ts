@@ -149,12 +149,19 @@ const doubts: Readonly<Record<string, Doubt>> = {
 };
 
 describe("the generator", () => {
-  it.each(Object.entries(doubts))("warns of %s, until its advice is followed", (_, doubt) => {
+  it.each(Object.entries(doubts))("refuses %s, until its advice is followed", (_, doubt) => {
     const project = workspace(doubt.files);
     for (const path of doubt.aged ?? []) project.age(path);
-    const warnings = project.generate();
-    expect(warnings).toEqual([expect.stringContaining(doubt.says)]);
-    expect(warnings[0]).toMatch(/\(AURA1809\)$/);
+    const errors = project.generate();
+    expect(errors).toEqual([expect.stringContaining(doubt.says)]);
+    expect(errors[0]).toMatch(/\(AURA1809\)$/);
+    expect(project.list("app/src/generated")).toEqual([]);
+    // A copy of a JSON file is imported by the build, and not by the contract.
+    for (const before of doubt.files === withJson ? ["roles:"] : ["import { MAX }", "roles:"]) {
+      project.write("app/src/bid.ts", bid.replace(before, "/* @allow AURA1809 */ $&"));
+      expect(project.generate()).toEqual([]);
+    }
+    project.write("app/src/bid.ts", bid);
     project.writeAll(doubt.remedy);
     expect(project.generate()).toEqual([]);
   });
@@ -210,12 +217,13 @@ it.each([
   ["simulate", "--runs", "1"],
   ["attack", "--jobs", "1"],
   ["freeze", "--as", "v1"],
-])("aura %s repeats the generator's warning of an old build", async (command, ...flags) => {
+])("aura %s refuses an old build too", async (command, ...flags) => {
   const project = workspace({
     "app/src/bid.ts": bid.replace("(MAX))", "(MAX)), payload: () => 1"),
   });
+  expect(project.generate()).toEqual([]);
   project.age(built);
-  const [warning] = project.generate();
+  const [error] = project.generate();
   const { errors } = await project.aura(command, "app/src/bid.ts", ...flags);
-  expect(errors.filter((each) => each.includes("AURA1809"))).toEqual([`warning: ${warning}`]);
+  expect(errors.filter((each) => each.includes("AURA1809"))).toEqual([error]);
 });

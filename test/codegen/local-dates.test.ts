@@ -35,7 +35,9 @@ export const p = choreography("p", { roles: { a: one, b: one }, session: "Terms 
   .wait("Stay", { at: "a", until: ${until} }).returns("nothing");`,
   );
   const { warnings = [], refused } = generate({ files: ["p.ts"], cwd: bench.folder });
-  return [...warnings, ...refused.map(({ what }) => what)];
+  // One schema can be that of the params and of `Terms`, and is then refused for each.
+  const errors = refused.map(({ what, todo }) => `${what}. ${todo.replace(/ in the .*/, "")}`);
+  return [...warnings, ...new Set(errors)];
 }
 
 const warned = [expect.stringContaining("follows the device's time zone")];

@@ -13,7 +13,7 @@ function generated(session: string, steps: string) {
     "talk.ts",
     `import { choreography, everyone, many, one } from "aura-choreography";
 export const talk = choreography("talk", { roles: { chair: one, node: many }, session: "${session}", within: 5 })
-${steps}.returns("nothing");`,
+${steps.replaceAll('onTimeout: "absent"', "$& /* @allow AURA1631 */")}.returns("nothing");`,
   );
   const { refused } = generate({ cwd: bench.folder, files: ["talk.ts"] });
   const script = refused.length === 0 ? bench.read("generated/talk.node.ts") : "";

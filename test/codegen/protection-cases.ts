@@ -1,4 +1,4 @@
-/** Choreographies with locks and vetoes, and one case for each warning about them. */
+/** Choreographies with locks and vetoes, and a case for each risk and warning about steps. */
 
 const roles = 'roles: { holder: "chair", voter: "voter" }';
 
@@ -55,7 +55,7 @@ export const protectionCases = [
   {
     code: "AURA1530",
     text: polling("Take . Give", [acquire(), release("Give", "keys", door, "takeLock")]),
-    says: "warning: poll.ts:8:10: step Give: this release runs 'take-lock', which takes the lock 'keys' again instead of releasing it. Name the choreography that releases it: giveLock. (AURA1530)",
+    says: "poll.ts:8:10: step Give: this release runs 'take-lock', which takes the lock 'keys' again instead of releasing it. Name the choreography that releases it: giveLock. If this is intended, write // @allow AURA1530 in the options of 'Give'. (AURA1530)",
   },
   {
     code: "AURA1531",
@@ -65,17 +65,17 @@ export const protectionCases = [
       release("Less", "bolt"),
       release(),
     ]),
-    says: "warning: poll.ts:8:10: step More: 'bolt' and 'keys' name the same lock, so the rules against deadlock miss that it is taken twice. Take it under one name, and only while it is not held. (AURA1531)",
+    says: "poll.ts:8:10: step More: 'bolt' and 'keys' name the same lock, so the rules against deadlock miss that it is taken twice. Take it under one name, and only while it is not held. If this is intended, write // @allow AURA1531 in the options of 'More'. (AURA1531)",
   },
   {
     code: "AURA1532",
     text: polling("Take", [call("Take", "takeLock")]),
-    says: "warning: poll.ts:7:7: step Take: this call takes a lock with 'take-lock', and nothing checks that it is released or that other roles wait for it. Use acquire and release. (AURA1532)",
+    says: "poll.ts:7:7: step Take: this call takes a lock with 'take-lock', and nothing checks that it is released or that other roles wait for it. Use acquire and release. If this is intended, write // @allow AURA1532 in the options of 'Take'. (AURA1532)",
   },
   {
     code: "AURA1533",
     text: polling("Take . Rest . Give", [acquire(), rest('"2m"'), release()]),
-    says: "warning: poll.ts:7:10: step Take: the lease of 'keys' is 60 epochs, and the waits before its release can take 120. Give a lease above 120, with time to acquire the lock, or shorten those waits. (AURA1533)",
+    says: "poll.ts:7:10: step Take: the lease of 'keys' is 60 epochs, and the waits before its release can take 120. Give a lease above 120, with time to acquire the lock, or shorten those waits. If this is intended, write // @allow AURA1533 in the options of 'Take'. (AURA1533)",
   },
   {
     code: "AURA1430",
@@ -96,7 +96,7 @@ export const protectionCases = [
     text: polling("rec Next { Tick . Next }", [
       `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Tick", { by: "chair", once: true }).again("Next"))`,
     ]),
-    says: "warning: poll.ts:7:6: step Next: the stream repeats without a commit point, so a cancellation or failure undoes or reports 'Tick' of earlier iterations too. Give the message that completes an iteration commits: true. (AURA1431)",
+    says: "poll.ts:7:6: step Next: the stream repeats without a commit point, so a cancellation or failure undoes or reports 'Tick' of earlier iterations too. Give the message that completes an iteration commits: true. If this is intended, write // @allow AURA1431 in the options of 'Next'. (AURA1431)",
   },
   {
     code: "AURA1432",
@@ -105,7 +105,7 @@ export const protectionCases = [
       `.broadcast("Report", { by: "clerk" })`,
       `.broadcast("Refund", { by: "chair", once: true })`,
     ]),
-    says: "warning: poll.ts:8:12: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Make it optional, or race it with a wait at 'chair'; 'Refund' can then run without it, and must check for that. (AURA1432)",
+    says: "poll.ts:8:12: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Make it optional, or race it with a wait at 'chair'; 'Refund' can then run without it, and must check for that. If this is intended, write // @allow AURA1432 in the options of 'Report'. (AURA1432)",
   },
   {
     code: "AURA1432",
@@ -115,7 +115,7 @@ export const protectionCases = [
       `abort: (b) => b.abort("abort", { by: "clerk", reason: "none" }) } })`,
       `.broadcast("Refund", { by: "chair", once: true })`,
     ]),
-    says: "warning: poll.ts:8:81: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Race its choice with a wait at 'chair'. (AURA1432)",
+    says: "poll.ts:8:81: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Race its choice with a wait at 'chair'. If this is intended, write // @allow AURA1432 in the options of 'Report'. (AURA1432)",
   },
   {
     code: "AURA1633",
@@ -123,7 +123,7 @@ export const protectionCases = [
       `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Rent", { by: "chair", once: true, commits: true })`,
       `.wait("Due", { at: everyone, until: () => new Date(MINUTE) }).again("Next"))`,
     ]),
-    says: "warning: poll.ts:8:7: step Due: its date is the same in every iteration of 'Next', so once it has passed, 'Rent' repeats without a pause. Compute the date from turn, or from a message of the iteration. (AURA1633)",
+    says: "poll.ts:8:7: step Due: its date is the same in every iteration of 'Next', so once it has passed, 'Rent' repeats without a pause. Compute the date from turn, or from a message of the iteration. If this is intended, write // @allow AURA1633 in the options of 'Due'. (AURA1633)",
   },
   {
     code: "AURA1634",
@@ -131,12 +131,12 @@ export const protectionCases = [
       `.wait("Lesson", { at: "chair", until: () => new Date(MINUTE) })`,
       `.broadcast("Report", { by: "clerk" })`,
     ]),
-    says: "warning: poll.ts:8:12: step Report: 'clerk' can act before the date of 'Lesson', since only another role waits for it. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1634)",
+    says: "poll.ts:8:12: step Report: 'clerk' can act before the date of 'Lesson', since only another role waits for it. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. If this is intended, write // @allow AURA1634 in the options of 'Report'. (AURA1634)",
   },
   {
     code: "AURA1630",
     text: polling("Rest . Work", [cooldown(), work('"clerk"')]),
-    says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",
+    says: "poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. If this is intended, write // @allow AURA1630 in the options of 'Work'. (AURA1630)",
   },
   {
     code: "AURA1324",
@@ -145,7 +145,7 @@ export const protectionCases = [
       '.broadcast("Pay", { by: "clerk" /* @allow AURA1631 */ }),',
       `Rest: (b) => b${rest("60")} }, { first: "chair" })`,
     ]),
-    says: "warning: poll.ts:8:12: step Pay: its block loses after the header's within of 10, although the block 'Rest' can last longer. Give it interrupts: true, which keeps it open while another block can end, or a within of its own. (AURA1324)",
+    says: "poll.ts:8:12: step Pay: its block loses after the header's within of 10, although the block 'Rest' can last longer. Give it interrupts: true, which keeps it open while another block can end, or a within of its own. If this is intended, write // @allow AURA1324 in the options of 'Pay'. (AURA1324)",
   },
   {
     code: "AURA1325",
@@ -172,18 +172,40 @@ export const protectionCases = [
       '.broadcast("Stop", { by: "clerk", interrupts: true /* @allow AURA1631 */ }),',
       'Pay: (b) => b.broadcast("Pay", { by: "clerk" /* @allow AURA1631 */ }).wait("Rest", { at: "chair", until: () => new Date(0) }) }, { first: "chair" })',
     ]),
-    says: "warning: poll.ts:8:12: step Stop: it can still win after the date of 'Rest', because 'Pay' can last beyond that date. Give 'Pay' the until of 'Rest', or move it before the race. (AURA1329)",
+    says: "poll.ts:8:12: step Stop: it can still win after the date of 'Rest', because 'Pay' can last beyond that date. Give 'Pay' the until of 'Rest', or move it before the race. If this is intended, write // @allow AURA1329 in the options of 'Stop'. (AURA1329)",
   },
   {
     code: "AURA1631",
     text: polling("Cancel?", [
       '.send("Cancel", { by: "chair", to: "clerk", onTimeout: "absent" })',
     ]),
-    says: "warning: poll.ts:7:7: step Cancel: the message is empty, so without an action 'chair' always sends it at once, although it is optional. Give it a schema, which makes the action required. Or pass ask or a function for 'Cancel', and write // @allow AURA1631 in its options. (AURA1631)",
+    says: "poll.ts:7:7: step Cancel: the message is empty, so without an action 'chair' always sends it at once, although it is optional. Give it a schema, which makes the action required. If it is an acknowledgement or 'chair' passes an action for it, write // @allow AURA1631 in the options of 'Cancel'. (AURA1631)",
   },
   {
     code: "AURA1632",
     text: polling("Approve . Notify", [approve, notify('within: "6s"')]),
-    says: "warning: poll.ts:8:7: step Notify: 'voter' waits only 6s for 'Notify', but 'clerk' may reach it 3d later, so the wait can end while 'Approve' is still in time. Use the header's within for 'Notify', which allows for earlier steps, or give it more than 3d. (AURA1632)",
+    says: "poll.ts:8:7: step Notify: 'voter' waits only 6s for 'Notify', but 'clerk' may reach it 3d later, so the wait can end while 'Approve' is still in time. Use the header's within for 'Notify', which allows for earlier steps, or give it more than 3d. If this is intended, write // @allow AURA1632 in the options of 'Notify'. (AURA1632)",
+  },
+  {
+    code: "AURA1431",
+    text: polling("rec Next { Charge . Rest . Invoice . Next }", [
+      `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Charge", { by: "chair", once: true })`,
+      `${rest('"30d"')}.broadcast("Invoice", { by: "chair", commits: true }).again("Next"))`,
+    ]),
+    says: "poll.ts:7:6: step Next: 'Rest' comes between 'Charge' and its commit point 'Invoice', so a cancellation or failure there undoes or reports 'Charge', however late it comes. Commit right after 'Charge', before 'Rest', with a required message of a single-device role outside any race. If this is intended, write // @allow AURA1431 in the options of 'Next'. (AURA1431)",
+  },
+  {
+    code: "AURA1434",
+    text: polling("Hold . Ack? . Pay", [
+      '.broadcast("Hold", { by: "clerk", once: true })',
+      '.send("Ack", { by: "clerk", to: "voter", onTimeout: "absent" })',
+      '.send("Pay", { by: "clerk", to: "voter" })',
+    ]),
+    says: "poll.ts:9:7: step Pay: among peers, 'Hold' is kept even if 'Pay' never comes: 'clerk' has the optional message 'Ack', so its messages do not count, and 'chair' can complete without it. After it, let 'voter' send a required message to everyone, such as a receipt. If a server always plays a single-device role, and so decides, write // @allow AURA1434 in the options of 'Pay'. (AURA1434)",
   },
 ] as const;
+
+/** Returns the first choreography that breaks the rule `code`. */
+export function riskText(code: (typeof protectionCases)[number]["code"]): string {
+  return protectionCases.find((each) => each.code === code)?.text ?? "";
+}

@@ -1,6 +1,5 @@
-/** The generator warns of locks and vetoes that may protect nothing, and is silent about sound ones. */
+/** The generator refuses locks and vetoes that may protect nothing, and is silent about sound ones. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { generate } from "../../codegen/index.ts";
 import { root } from "../tidy/source.ts";
 import {
   acquire,
@@ -14,19 +13,17 @@ import {
   rest,
   work,
 } from "./protection-cases.ts";
-import { aura, workbench } from "./workbench.ts";
+import { aura, risksIn, workbench } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
 let bench: Workbench;
 beforeEach(() => void (bench = workbench()));
 afterEach(() => bench.close());
 
-/** The step and code of each warning. */
+/** The step and code of each risk. */
 function warned(...source: Parameters<typeof polling>): readonly string[] {
   bench.write("poll.ts", polling(...source));
-  const { warnings = [], refused } = generate({ files: ["poll.ts"], cwd: bench.folder });
-  expect(refused.map(({ message }) => message)).toEqual([]);
-  return warnings.flatMap(
+  return risksIn(bench.folder, "poll.ts").flatMap(
     (text) => /step ([^:]+):.*\((AURA\d+)\)$/.exec(text)?.slice(1).join(" ") ?? [],
   );
 }
@@ -63,6 +60,11 @@ describe("two names", () => {
     expect(nested("({ params }) => params", "({ params }) => params")).toEqual(["More AURA1531"]);
     expect(nested("({ params }) => params.a", "({ params }) => params.b")).toEqual([]);
     expect(nested(door, '() => ({ operation: "gate" })')).toEqual([]);
+  });
+
+  it("pass if no two locks are ever held at once", () => {
+    const steps = [acquire(), release(), acquire("More", "bolt"), release("Less", "bolt")];
+    expect(warned("Take . Give . More . Less", steps)).toEqual([]);
   });
 
   it("warn across a call, and not once the lock has one name and is free", () => {
@@ -203,7 +205,7 @@ describe("a lease of 60 epochs", () => {
       "poll.ts",
       polling("Take . rec Loop { { Yes . Loop | No } } . Give", [acquire(), stream, release()]),
     );
-    expect(generate({ files: ["poll.ts"], cwd: bench.folder }).warnings).toContainEqual(
+    expect(risksIn(bench.folder, "poll.ts")).toContainEqual(
       expect.stringContaining("a stream before its release can outlast any lease"),
     );
   });
@@ -369,8 +371,8 @@ describe("a stream's commit point", () => {
   });
 
   it("covers an arbiter through its record", () => {
-    const race = `.parallel("Tell || Due", { Tell: (b) => b${tell("chair", "clerk", "/* @allow AURA1631 */")}, Due: (b) => b.wait("Due", { at: "clerk", epochs: 1 }) }, { first: "clerk" })`;
-    expect(stream("Charge . first ( Tell || Due )", [charge('"clerk"'), race])).toEqual([]);
+    const race = `.parallel("Tell || Due", { Tell: (b) => b${tell("chair", "clerk", "/* @allow AURA1631 */")}, Due: (b) => b.wait("Due", { at: "clerk", epochs: 1 })${charge('"clerk"')} }, { first: "clerk" })`;
+    expect(stream("first ( Tell || Due . Charge )", [race])).toEqual([]);
   });
 
   it("follows roles into a call", () => {

@@ -22,11 +22,11 @@ export const p = choreography("p", { roles: { a: one, b: one, c: one }, session:
 ${steps}.returns("nothing");`,
   );
   const { warnings = [], refused } = generate({ files: ["p.ts"], cwd: bench.folder });
+  const brief = (text: string): string =>
+    /step ([^:]+):.*\((AURA\d+)\)$/.exec(text)?.slice(1).join(" ") ?? text;
   return [
-    ...warnings.map(
-      (text) => /step ([^:]+):.*\((AURA\d+)\)$/.exec(text)?.slice(1).join(" ") ?? text,
-    ),
-    ...refused.map(({ what }) => what),
+    ...refused.map(({ message, what, todo }) => (todo.includes("@allow") ? brief(message) : what)),
+    ...warnings.map(brief),
   ];
 }
 

@@ -36,7 +36,8 @@ const fee = 2;
 export const count = ({ Answer }) => Answer.length + fee + "x";`;
 
 function generated(text: string) {
-  bench.write("poll.ts", rightSource);
+  // The module lacks the other events, as it did when the legacy digest was recorded.
+  bench.write("poll.ts", rightSource.replace('"./parts.ts";', "$& // @allow AURA1809"));
   bench.write("parts.ts", text);
   expect(generate({ cwd: bench.folder, files: ["poll.ts"] }).refused).toEqual([]);
   const script = bench.read("generated/poll.chair.ts");

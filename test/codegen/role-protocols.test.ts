@@ -40,7 +40,7 @@ function project(files: Readonly<Record<string, string>>, named = ["deal.ts"]) {
   onTestFinished(() => bench.close());
   for (const [path, text] of Object.entries(files)) bench.write(path, text);
   const { refused, warnings = [] } = generate({ cwd: bench.folder, files: named });
-  expect(refused).toEqual([]);
+  if (refused[0] !== undefined) throw refused[0];
   /** All that the module loads, without tree shaking. */
   const code = async (module: string): Promise<string> => {
     const { outputFiles } = await build({
@@ -215,7 +215,8 @@ describe("the warning that a role's protocol gets other code", () => {
     expect(project({ "deal.ts": deal({ before: state, order }) }).warnings).toEqual([
       `${join("generated", "deal.customer.protocol.ts")} is not free of other roles' code: it needs orders from "../deal.ts", ` +
         "and so loads deal.ts, which holds code of shop. " +
-        "Move orders to a module that neither holds nor imports that code, or pass those actions at run time.",
+        "Move orders to a module that neither holds nor imports that code, or pass those actions at run time. " +
+        "If this is intended, write // @allow AURA1812 in the header.",
     ]);
     const moved = project({
       "deal.ts": deal({ before: 'import { orders } from "./orders.ts";', order }),
@@ -236,8 +237,33 @@ describe("the warning that a role's protocol gets other code", () => {
   it("spares a plain module of all roles' actions until a role's protocol is imported", () => {
     expect(project(shared('""')).warnings).toEqual([]);
     const page = { "page.ts": 'export * from "./generated/deal.customer.protocol.js";' };
-    expect(project({ ...shared('""'), ...page }).warnings).toEqual([
-      expect.stringContaining("actions.ts"),
-    ]);
+    expect(() => project({ ...shared('""'), ...page })).toThrow(/loads actions.ts.*AURA1812/);
+  });
+
+  describe("in a module of helpers", () => {
+    const helpers = (more: string) =>
+      project({
+        "deal.ts": deal({
+          before: 'import { add, other } from "./field.ts";',
+          quote: "() => String(other(2n))",
+          order: "() => String(add(1n, 2n))",
+        }),
+        "field.ts": `export const add = (a: bigint, b: bigint) => a + b;\n${more}`,
+        "power.ts": "export const P = 2n ** 61n - 1n, square = (a: bigint) => (a * a) % P;",
+        "page.ts": 'export * from "./generated/deal.customer.protocol.js";',
+      }).warnings;
+
+    it.each([
+      "export const other = (a: bigint) => -a;",
+      'export function other(a: bigint) { if (a === 0n) throw new Error("zero"); return 1n / a; }',
+      'import { square } from "./power.ts"; export const other = (a: bigint) => square(a);',
+    ])("spares the arithmetic %s", (more) => expect(helpers(more)).toEqual([]));
+
+    it.each([
+      'const KEY = "sk_live"; export const other = (a: bigint) => KEY + a;',
+      "export const other = (a: bigint) => `${process.env.KEY}${a}`;",
+    ])("names %s", (more) =>
+      expect(helpers(more)).toEqual([expect.stringContaining("loads field.ts")]),
+    );
   });
 });

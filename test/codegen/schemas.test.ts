@@ -1,4 +1,4 @@
-/** The generator warns of schemas that depend on the device. */
+/** The generator refuses schemas that depend on the device. */
 import { afterAll, expect, it } from "vitest";
 import { edited, workbench } from "./workbench.ts";
 
@@ -9,6 +9,9 @@ it.each([
   ["z.date().refine(isFuture)", "the device's clock"],
   ["z.number().transform((n) => n + Math.random())", "Math.random"],
   ["z.string().max(Number(process.env.MAX)).default('')", "process"],
+  ["z.object({ error: z.number().max(Date.now()) })", "the device's clock"],
+  ["z.number().max(1e6, { error: () => `over ${(1e6).toLocaleString()}` })", undefined],
+  ['z.date().min(new Date("2020-01-01"))', undefined],
   ["z.date().default(() => new Date())", undefined],
   ["z.number().catch(() => Date.now())", undefined],
   ["v.fallback(v.number(), Date.now)", undefined],
@@ -27,8 +30,10 @@ export const Due = event("Due", ${schema}, "device");`,
     `import { Due } from "./events.ts";\n${edited(["event: Ask", "event: Due"])}`,
   );
   const { code, errors } = await bench.aura("generate");
-  const warning = new RegExp(`^warning: events.ts:\\d+:\\d+: a schema uses ${cause}`);
-  expect([code, errors]).toEqual([0, cause === undefined ? [] : [expect.stringMatching(warning)]]);
+  const error = new RegExp(`^events.ts:\\d+:\\d+, .*: a schema uses ${cause}.*AURA1811`);
+  expect([code, errors]).toEqual(
+    cause === undefined ? [0, []] : [1, [expect.stringMatching(error)]],
+  );
 });
 
 it.each([
@@ -57,12 +62,9 @@ export const p = choreography("p", { roles: { a: one, b: one }, session: "Ask . 
   .returns("Due");`,
     );
     const { code, errors } = await bench.aura("generate");
-    const warning = new RegExp(
-      `^warning: events.ts:1:\\d+: ${cause} follows the device's time zone`,
+    const error = new RegExp(`^events.ts:1:\\d+, .*: ${cause} follows the device's time zone`);
+    expect([code, errors]).toEqual(
+      cause === undefined ? [0, []] : [1, [expect.stringMatching(error)]],
     );
-    expect([code, errors]).toEqual([
-      0,
-      cause === undefined ? [] : [expect.stringMatching(warning)],
-    ]);
   }
 });

@@ -51,7 +51,7 @@ it.each([
   ],
   [
     "Take . rec Next { { More . Next | Stop } } . Give",
-    [acquire(), untilStop("Next", "More", "Stop"), release()],
+    [acquire("Take", "keys", '() => ({ operation: "door" })'), untilStop("Next", "More", "Stop"), release()],
     `it runs under the lock 'keys'. ${CALL_IT}`,
   ],
   [

@@ -17,6 +17,8 @@ const scripts = () =>
 beforeEach(async () => {
   bench = workbench();
   configure("tsconfig.json", { compilerOptions });
+  // The first write adds parts.ts.
+  bench.write("choreography.ts", rightSource);
   bench.write("choreography.ts", rightSource.replace("parts.ts", "parts.js"));
   await bench.aura("generate");
 });

@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { commands } from "../../cli/commands.ts";
 import { runCommand } from "../../codegen/command.ts";
+import { generate } from "../../codegen/generate.ts";
 
 /** What one run of the command line did. */
 export interface Run {
@@ -95,6 +96,14 @@ export async function aura(cwd: string, args: readonly string[]): Promise<Run> {
     error: (line) => errors.push(line),
   });
   return { code, out, errors };
+}
+
+/** Generates `file`, and returns the errors that an allow comment lifts, followed by the warnings. */
+export function risksIn(cwd: string, file: string): readonly string[] {
+  const { refused, warnings = [] } = generate({ files: [file], cwd });
+  const other = refused.find(({ todo }) => !todo.includes("@allow"));
+  if (other !== undefined) throw other;
+  return [...refused.map(({ message }) => message), ...warnings];
 }
 
 /** A right choreography, whose wrong versions the tests make. */

@@ -2,8 +2,7 @@
 import { realpathSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
-import { generate } from "../../codegen/generate.ts";
-import { workbench } from "./workbench.ts";
+import { risksIn, workbench } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
 /** Texts by path. An object stands for its JSON. */
@@ -37,7 +36,7 @@ export interface Workspace extends Workbench {
   link(name: string, target: string): void;
   /** The digest in the scripts on disk. */
   digest(): string | undefined;
-  /** Generates the scripts, and returns the warnings. */
+  /** Generates the scripts, and returns the errors of AURA1809 and the warnings. */
   generate(): readonly string[];
 }
 
@@ -58,11 +57,7 @@ export function workspace(files: Files = {}): Workspace {
       symlinkSync(join(folder, target), join(folder, "node_modules", name), "junction");
     },
     digest: () => /[0-9a-f]{64}/.exec(bench.read("app/src/generated/bid.a.ts"))?.[0],
-    generate: () => {
-      const { refused, warnings = [] } = generate({ cwd: folder, files: ["app/src/bid.ts"] });
-      if (refused[0] !== undefined) throw refused[0];
-      return warnings;
-    },
+    generate: () => risksIn(folder, "app/src/bid.ts"),
   };
   project.writeAll({
     "node_modules/.keep": "",

@@ -129,11 +129,11 @@ it.each([
   expect(generated(steps, session).refusals).toEqual([expect.stringContaining(message)]);
 });
 
-it("refuses a step without a deadline if the head has none, and warns of milliseconds in the head", () => {
+it("refuses a step without a deadline if the head has none, and milliseconds in the head", () => {
   expect(generated(say(""), "Say", "").refusals).toEqual([
     expect.stringContaining("give the header a within"),
   ]);
-  expect(generated(say(""), "Say", "within: 30_000").warnings).toEqual([
+  expect(generated(say(""), "Say", "within: 30_000").refusals).toEqual([
     expect.stringContaining("AURA1606"),
   ]);
 });

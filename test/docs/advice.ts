@@ -269,6 +269,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     "Add checkpointEvery: 8",
     ["write // @allow AURA1433", ["{ atMost: 500 }", "{ // @allow AURA1433\natMost: 500 }"]],
   ],
+  AURA1434: ["let 'bank' send a required message to everyone"],
   AURA1501: ['Add helper: "…" to roles'],
   AURA1502: [
     "Remove it from roles",
@@ -344,10 +345,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   AURA1603: ["Write reason:"],
   AURA1604: ["at least 1 epoch", ["Give a duration such as '30s'", ["within: 0", 'within: "30s"']]],
   AURA1605: ["Name a family in vetoedBy"],
-  AURA1606: [
-    'write within: "30s"',
-    ["write /** @epochs */ before within", ["within:", "/** @epochs */ within:"]],
-  ],
+  AURA1606: ['write within: "30s"'],
   AURA1607: ["Give 'Ask' its own within"],
   AURA1630: [
     "Make that wait at: everyone",
@@ -357,13 +355,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
       [".local", '.send("Go", { by: "chair", to: "clerk", within: 60, … })\n.local'],
     ],
   ],
-  AURA1631: [
-    "Give it a schema",
-    [
-      "pass ask or a function for 'Cancel', and write // @allow AURA1631",
-      ['"absent" }', '"absent",\n// @allow AURA1631\n}'],
-    ],
-  ],
+  AURA1631: ["Give it a schema"],
   AURA1632: [
     "give it more than 3d",
     [
@@ -436,6 +428,9 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     ["do not read 'turn'", ["({ turn }) => turn", "() => 1"]],
   ],
   AURA1809: ["correct the import"],
+  AURA1810: ["Use Date.UTC", ["a text that ends in Z", ["2030, 0, 2", '"2030-01-02T00:00Z"']]],
+  AURA1811: ["make such checks in accept"],
+  AURA1812: ["pass those actions at run time"],
   AURA1830: ["Add sealed: true"],
   AURA1831: [
     "Add sealed: true",

@@ -21,7 +21,7 @@ import {
   withResumeAdvice,
   slowHandshake,
 } from "../errors.ts";
-import { requireNewParams } from "../options.ts";
+import { requireNewSession } from "../options.ts";
 import { openFolder } from "../folder/open.ts";
 import type { StoredSession } from "../folder/session.ts";
 import { restoreStoredSession } from "./begin.ts";
@@ -200,7 +200,7 @@ async function openNextStored(
     seat.welcome !== undefined &&
     (seat.welcome.reauthenticates === true || seat.isOtherLogin(credential));
   seat.moveRun(needsCheck ? "openedUnchecked" : "openedOwn");
-  if (seat.stored.roster === undefined) requireNewParams(seat.protocol, seat.options);
+  if (seat.stored.roster === undefined) requireNewSession(seat.protocol, seat.options);
 }
 
 function isSameSession({ identity }: StoredSession, { token }: Superseded): boolean {

@@ -56,6 +56,7 @@ import type { Opening } from "../contacts/opening.ts";
 import { RESTORED, Sessions } from "../contacts/sessions.ts";
 import { RelayWatches } from "../contacts/relay-watches.ts";
 import { StoredPartyLedger } from "../contacts/stored-party-ledger.ts";
+import { requireDeclaredUndos } from "../../../runtime/session/open/stream-undos.ts";
 
 /**
  * The number of former relays whose inboxes are still read, so that this device's older contact
@@ -186,11 +187,13 @@ export class Contacts {
       this.#openDevice.time,
       this.#context.keyHolder,
     );
-    requireActions(
-      protocol,
-      opening.session.participants,
-      this.#openDevice.device.id,
-      fieldOf(starting, "actions"),
+    requireDeclaredUndos(
+      requireActions(
+        protocol,
+        opening.session.participants,
+        this.#openDevice.device.id,
+        fieldOf(starting, "actions"),
+      ),
     );
     return pendingRun<Result, Actions>(opening.session, async (cancelled, progress) => {
       const signal = anySignal([cancelled, starting.signal ?? cancelled]);

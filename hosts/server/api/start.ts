@@ -93,6 +93,7 @@ async function tryCreate(
     undefined
   )
     throw invalidArgument("the server has given this id to another session", "Pass another id");
+  if (context.undeclaredUndo !== undefined) throw context.undeclaredUndo;
   requireInvitees(context, request);
   const start = { ...request, params: await encodeStartParams(context, request.params) };
   const room = await newRoom(context, start);

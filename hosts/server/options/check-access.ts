@@ -12,6 +12,10 @@ import { mayHaveUncheckedPrompt, uncheckedPrompt } from "./asked-steps.ts";
 import type { ServiceContext } from "./context.ts";
 import type { Settings } from "./serve-options.ts";
 import { servedScripts } from "./served-scripts.ts";
+import {
+  requireStreamActions,
+  undeclaredUndoIn,
+} from "../../../runtime/session/open/stream-undos.ts";
 
 /**
  * @param roles the roles that the server plays
@@ -47,13 +51,17 @@ export function requireAccessRules(
 }
 
 /**
- * Returns true if an earlier version is known to take input that it cannot check, so that no client
- * may begin a session of it.
+ * Returns true if no client may begin a session of a version: the server's actions have an
+ * undeclared `undo` in it, or it is an earlier one that takes input which it cannot check.
  */
-export function onlyResumes({ served, settings }: ServiceContext, version: AnyProtocol): boolean {
-  if (version === served) return false;
+export function onlyResumes(
+  { served, settings, undeclaredUndo }: ServiceContext,
+  version: AnyProtocol,
+): boolean {
+  if (version === served) return undeclaredUndo !== undefined;
   const bound = servedScripts({ ...served, scripts: version.scripts }, settings);
   return (
+    undeclaredUndoIn(bound) !== undefined ||
     hasUncheckedParams(served, version, {}) ||
     bound.some((script) => uncheckedPrompt(script) !== undefined)
   );
@@ -77,8 +85,8 @@ export function requireCheckedPrompts(bound: readonly Script[]): void {
 }
 
 /**
- * Applies `requireCheckedPrompts` to the result of an `actions` function, which `serve` could not
- * check when it was called.
+ * Applies `requireCheckedPrompts` and `requireStreamActions` to the result of an `actions` function,
+ * which `serve` could not check when it was called.
  */
 export function requireCheckedActions(
   { served, roles, settings }: ServiceContext,
@@ -86,6 +94,7 @@ export function requireCheckedActions(
   actions: unknown,
 ): void {
   if (typeof settings.actions !== "function") return;
+  requireStreamActions({ ...served, scripts }, roles, actions);
   const open = roles.filter(
     (role) => scripts[role] !== undefined && mayHaveUncheckedPrompt(scripts[role]),
   );

@@ -28,6 +28,7 @@ import type { GivenSettings, Settings } from "./serve-options.ts";
 import { mayHaveEffects, servedScripts } from "./served-scripts.ts";
 import type { ServiceContext } from "./context.ts";
 import { requireHttpServer } from "../http/upgrades.ts";
+import { undeclaredUndoIn } from "../../../runtime/session/open/stream-undos.ts";
 
 /**
  * The shortest allowed lease. A lease is renewed after a third of its time, on a clock that counts
@@ -63,6 +64,8 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
   requireAccessRules(served, roles, settings);
   // An earlier version cannot be changed, and must finish its sessions.
   requireCheckedPrompts(boundScripts.get(served) ?? []);
+  const undeclaredUndo = undeclaredUndoIn(boundScripts.get(served) ?? []);
+  if (undeclaredUndo !== undefined && settings.store === undefined) throw undeclaredUndo;
   requireOnFailure(settings.onFailure, "store", settings.store !== undefined);
   if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
     throw invalid("onPrompt", "a function");
@@ -83,6 +86,7 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
     reporter: new Reporter(settings),
     storage,
     origins: new Origins(settings.origins),
+    undeclaredUndo,
     limits,
     seconds,
     hasEffects: (version) =>

@@ -1,4 +1,5 @@
 /** The settings and helpers that all sessions of one service share. */
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { StorageChoice } from "../../wire/storage-choice.ts";
@@ -20,6 +21,8 @@ export interface ServiceContext {
   readonly storage: StorageChoice;
   /** Decides which web origins may connect. */
   readonly origins: Origins;
+  /** Set if the server's actions allow no new session of the current version. Stored ones finish. */
+  readonly undeclaredUndo: ProtocolError | undefined;
   readonly limits: Required<ServeLimits>;
   /**
    * The service's durations. `handshake`, `close` and `room` are the options `handshakeTimeout`,

@@ -458,7 +458,7 @@ export interface Service {
 export interface SessionService extends Service {
   /**
    * Resolves when the store is open. If it rejects, `onError` also gets the error, and the service
-   * keeps trying.
+   * keeps trying. It also rejects if `actions` allow no new session, and no stored one is left.
    */
   readonly ready: Promise<void>;
   /** Lists the sessions of all processes on the store that are open, stalled or blocked, or keep orphans, oldest first. */

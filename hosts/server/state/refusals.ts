@@ -153,7 +153,7 @@ export function otherVersion(protocol: string): Refusal {
 export const ONLY_RESUMES: Refusal = {
   code: "Outdated",
   reason: "Declined",
-  what: "the server begins no session of this client's version, which lacks a schema for outside input",
+  what: "the server begins no session of this client's version, which lacks a schema for outside input, or a once for an undo in a stream",
   todo: "Update this client. In a browser, reload the page",
 };
 

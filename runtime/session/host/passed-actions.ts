@@ -68,7 +68,7 @@ export function bindRoles(
 }
 
 /**
- * Checks that `actions` fits the roles that one device plays.
+ * Checks that `actions` fits the roles that one device plays, and returns their bound scripts.
  * @throws ProtocolError as {@link bindRoles} does
  */
 export function requireActions(
@@ -76,8 +76,8 @@ export function requireActions(
   participants: Participants,
   device: string,
   actions: unknown,
-): void {
-  bindRoles(
+): readonly Script[] {
+  return bindRoles(
     protocol.scripts,
     rolesPlayedBy(participants, device),
     actionsForVersion(protocol, actions),

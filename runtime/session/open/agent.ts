@@ -11,6 +11,7 @@ import type { Participants } from "../../../dsl/model/role.ts";
 import { scriptsUnder } from "../../interpreter/legacy-digest.ts";
 import type { Device } from "../../event/device.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { advertiseFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -38,8 +39,10 @@ import { openingParams, requirePace, requireProtocol, requireRoles } from "./arg
 import type { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
 import type { Joining, OutcomesByRole, PromptingRun, Starting } from "../host/run.ts";
-import { declineOn, invitationsOn, joinOn } from "./joining.ts";
+import { declineOn, invitationsOn, joinOn, requireNewActions } from "./joining.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
+import { requireStreamActions } from "./stream-undos.ts";
+import { fieldOf } from "../host/passed-actions.ts";
 
 /**
  * The options of a `DeviceAgent`.
@@ -166,6 +169,11 @@ export class DeviceAgent {
     requireProtocol(protocol);
     requireRoles(protocol, participants);
     requirePace(protocol, pace);
+    requireStreamActions(
+      protocol,
+      rolesPlayedBy(participants, device.id),
+      fieldOf(starting, "actions"),
+    );
     const session = openSession({
       roster: { account: ledger.account, constitution: ledger.state.constitution },
       params: openingParams(protocol, params),
@@ -213,6 +221,7 @@ export class DeviceAgent {
     invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     joining: NoInfer<Joining<Inputs, Result, unknown, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
+    requireNewActions(this.host, invitation, joining);
     return joinOn(this.host, invitation, joining);
   }
 

@@ -19,6 +19,7 @@ import { Cancellation } from "../run/cancel.ts";
 import { requireParams } from "./arguments.ts";
 import type { Invitation } from "./invitations.ts";
 import { Invitations } from "./invitations.ts";
+import { requireStreamActions } from "./stream-undos.ts";
 
 export function invitationsOn<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
   host: SessionHost,
@@ -93,6 +94,27 @@ export function refusePrompts<Params, Who extends Participants, Inputs, Result, 
 ): void {
   const actions = actionsForVersion({ ...protocol, ...earlier }, fieldOf(joining, "actions"));
   requireNoPrompts(bindRoles(protocol.scripts, roles, actions));
+}
+
+/**
+ * Checks the actions for a session that this device has not begun.
+ * @throws ProtocolError as `requireStreamActions` does
+ */
+export function requireNewActions<
+  Params,
+  Who extends Participants,
+  Inputs,
+  Result,
+  Actions = unknown,
+>(
+  host: SessionHost,
+  invitation: Invitation<Params, Who, Inputs, Result, Actions>,
+  joining: object,
+): void {
+  requireNotPromise(invitation, host.options.device.id);
+  const { protocol, roles, earlier, resumed, outdated } = invitation;
+  if (resumed === true || outdated === true) return;
+  requireStreamActions({ ...protocol, ...earlier }, roles, fieldOf(joining, "actions"));
 }
 
 /** Rejects a promise that was passed in place of an invitation. */

@@ -30,6 +30,7 @@ import { DeviceRun } from "./device-run.ts";
 import type { DeviceRunOptions, FleetRun } from "./device-run.ts";
 import { FleetMailbox } from "./mailbox.ts";
 import { Timekeeper } from "./timekeeper.ts";
+import { requireDeclaredUndos } from "../../session/open/stream-undos.ts";
 
 /** The options of `Fleet.start` without their type parameters. `../testing.ts` documents each. */
 export interface AnyStart {
@@ -119,6 +120,7 @@ export class FleetWorld {
           Object.keys(protocol.scripts),
           actionsForVersion(protocol, actions),
         );
+        requireDeclaredUndos(scripts);
         return Object.fromEntries(scripts.map((script) => [script.role, script]));
       });
       const devices = [...new Set(Object.values(participants).flat())].map((id) =>

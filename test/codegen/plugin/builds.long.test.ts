@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { riskText } from "../protection-cases.ts";
 import { bundlers } from "./bundlers.ts";
 import { deal, schemas, server, shop, stepLine } from "./shop.ts";
 
@@ -29,13 +30,18 @@ describe.each(bundlers)("a build with $name", (bundler) => {
   });
 
   it("shows the generator's warnings", async () => {
+    const project = shop({ "src/other/poll.ts": riskText("AURA1433") });
+    expect((await bundler.build(project)).warnings).toEqual([expect.stringContaining("AURA1433")]);
+  });
+
+  it("fails for a risk", async () => {
     const text = 'import type { X } from "x";\nimport { cents } from "./absent.ts";';
     const project = shop({
       "src/other/schemas.ts": `${text}\nexport const Cents = cents;`,
       "src/other/pricing.ts": "export const floor = 1;",
       "src/other/terms.ts": deal(),
     });
-    expect((await bundler.build(project)).warnings).toEqual([expect.stringContaining("AURA1809")]);
+    expect((await bundler.build(project)).errors).toContain("AURA1809");
   });
 
   it("fails and writes nothing if a browser gets a served role's actions, but not if Node does", async () => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { freeze } from "../../../codegen/freeze/freeze.ts";
 import { LiveScripts } from "../../../codegen/plugin/live-scripts.ts";
 import type { PluginOptions } from "../../../codegen/plugin/options.ts";
-import { fromSource, limit, workspace } from "../workspace.ts";
+import { bid, fromSource, limit, workspace } from "../workspace.ts";
 import { deal, schemas, server, shop } from "./shop.ts";
 
 const unchanged = { changes: [], hasNews: false };
@@ -28,10 +28,10 @@ describe("the scripts of a project", () => {
     project.remove("src/schemas.ts");
     const scripts = new LiveScripts(project.folder);
     scripts.refresh();
-    expect(scripts.warnings).toEqual([expect.stringContaining("AURA1809")]);
+    expect(scripts.failures).toMatchObject([{ message: expect.stringContaining("AURA1809") }]);
     project.write("src/schemas.ts", schemas());
     expect(scripts.refresh().hasNews).toBe(true);
-    expect(scripts.warnings).toEqual([]);
+    expect(scripts.failures).toEqual([]);
   });
 
   it("leave out tests, hidden folders and compiled code", () => {
@@ -63,21 +63,26 @@ describe("a bundler that takes a package from", () => {
   it.each([
     ["its source, while the digest reads its build", "rules/src/index.ts", {}],
     ["its build, while the digest reads its source", "rules/dist/index.js", fromSource],
-  ])("%s, causes a warning until they match", async (_, bundled, tsconfig) => {
+  ])("%s, fails until they match", async (_, bundled, tsconfig) => {
     const project = workspace({ "app/tsconfig.json": tsconfig });
     project.age("rules/src/index.ts");
     const scripts = new LiveScripts(project.folder);
     scripts.refresh();
-    const warnings = () =>
+    const failures = () =>
       scripts.misresolved(async (specifier) =>
         specifier === "rules" ? join(project.folder, bundled) : undefined,
       );
-    expect(await warnings()).toEqual([expect.stringContaining("but in the bundler it is")]);
+    expect(await failures()).toMatchObject([{ message: expect.stringContaining("but in the bundler it is") }]);
+    project.write("app/src/bid.ts", bid.replace("roles:", "/* @allow AURA1809 */ $&"));
+    scripts.refresh();
+    expect(await failures()).toEqual([]);
+    project.write("app/src/bid.ts", bid);
+    scripts.refresh();
     project.write("rules/dist/index.js", limit(1));
-    expect(await warnings()).toEqual([]);
+    expect(await failures()).toEqual([]);
   });
 
-  it("its source adds nothing to the generator's warning of an old module", async () => {
+  it("its source adds nothing to the generator's error for an old module", async () => {
     const project = workspace({
       "rules/src/index.ts": 'export * from "./limits.js";',
       "rules/dist/index.js": 'export * from "./limits.js";',
@@ -87,7 +92,7 @@ describe("a bundler that takes a package from", () => {
     project.age("rules/dist/limits.js");
     const scripts = new LiveScripts(project.folder);
     scripts.refresh();
-    expect(scripts.warnings).toEqual([expect.stringContaining("is older than its source")]);
+    expect(scripts.failures).toMatchObject([{ message: expect.stringContaining("is older than its source") }]);
     const source = join(project.folder, "rules/src/index.ts");
     expect(
       await scripts.misresolved(async (specifier) => (specifier === "rules" ? source : undefined)),

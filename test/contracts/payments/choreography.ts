@@ -71,6 +71,7 @@ export const rent = choreography("rent", {
               schema: z.string(),
               within: "1h",
               onTimeout: "absent",
+              once: true,
             })
             .wait("Rest", { at: "shop", epochs: "1d" })
             .again("Next"),

@@ -19,7 +19,7 @@ export const rental = choreography("rental", {
   within: "7d",
   sealed: false,
 })
-  .broadcast("Ask", { by: "guest", schema: dateText })
+  .broadcast("Ask", /* @allow AURA1810 */ { by: "guest", schema: dateText })
   .send("Note", { by: "host", to: "desk", schema: z.string() })
   .send("Code", { by: "host", to: "guest", schema: secret(z.string()), sealed: true })
   .broadcast("Pay", { by: "guest", schema: z.number() })

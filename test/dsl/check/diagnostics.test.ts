@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
 import { diagnostics } from "../../../dsl/check/diagnostics.ts";
 import type { Part, Problem } from "../../../dsl/check/problem.ts";
-import { fileCases, warningCases } from "../../cli/check-cases.ts";
+import { fileCases, riskCases } from "../../cli/check-cases.ts";
 import { diagnosticCases } from "../diagnostic-cases.ts";
 
 const nameOf = (part: Part<string>) => (typeof part === "string" ? part : part.label);
@@ -50,7 +50,7 @@ describe("diagnostics", () => {
 
   it("are each shown by a case", () => {
     const shown = new Set<string>(
-      [...diagnosticCases, ...fileCases, ...warningCases].map(({ code }) => code),
+      [...diagnosticCases, ...fileCases, ...riskCases].map(({ code }) => code),
     );
     expect(rows.map(([code]) => code).filter((code) => !shown.has(code))).toEqual([]);
   });

@@ -3,6 +3,7 @@ import type { Branch, EventStep } from "../../../dsl/model/global.ts";
 import { everyone } from "../../../dsl/model/role.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import type { Act, Global, List, Step } from "../steps.ts";
+import { allowingRisks } from "../allow.ts";
 
 /** How a program is written. Each choice goes by the label, so that the copies of a step are alike. */
 export class Style {
@@ -37,7 +38,7 @@ export function contractSource(global: Global, style: Style, within: Within = "h
     'import { choreography, event, everyone, many, one, type } from "../../dsl/index.ts";',
     'import { digest, oneOf } from "../../test/fuzz/digest.ts";',
     'export const Said = event("Said", z.object({ text: z.string() }), "device");',
-    ...writer.declarations,
+    ...writer.declarations.map(allowingRisks),
   ].join("\n");
 }
 

@@ -5,6 +5,7 @@ import { generate } from "../../../codegen/generate.ts";
 import type { Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { root } from "../../tidy/source.ts";
+import { allowingRisks } from "../allow.ts";
 
 export type Deal = Protocol<object, Participants, unknown, unknown, unknown, object>;
 
@@ -30,11 +31,11 @@ export async function compile(
       mkdirSync(join(cwd, `${index}`));
       const changed = source.replaceAll("{ atMost:", "{ checkpointEvery: 1, atMost:");
       if (withCheckpoints && changed !== source) {
-        writeFileSync(file, `${PREAMBLE}${changed}\n`);
+        writeFileSync(file, `${PREAMBLE}${allowingRisks(changed)}\n`);
         const { refused } = generate({ files: [file], cwd });
         if (!refused.some(({ message }) => /AURA141[45]/.test(message))) return file;
       }
-      writeFileSync(file, `${PREAMBLE}${source}\n`);
+      writeFileSync(file, `${PREAMBLE}${allowingRisks(source)}\n`);
       return file;
     });
     const [refusal] = generate({ files, cwd }).refused;

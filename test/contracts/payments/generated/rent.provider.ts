@@ -44,6 +44,7 @@ export const provider = {
                 label: "Paid",
                 event: stepEvents.Paid,
                 payload: passedAction,
+                once: true,
                 within: "1h",
                 onTimeout: "absent",
               },

@@ -10,7 +10,7 @@ export interface Instalment {
   readonly name: string;
   readonly shape: "required" | "race" | "optional" | "branch" | "call" | "choice";
   readonly repeat: "none" | "loop" | "stream";
-  /** Otherwise the contract marks the step `once`. */
+  /** Otherwise, and in a stream, the contract marks the step `once`. */
   readonly hasUndo: boolean;
   /** A commit point follows each iteration's payment. */
   readonly commits?: boolean;
@@ -90,8 +90,7 @@ function instalmentOf(instalment: Instalment): Fragment {
   const code = `.wait("Rest${name}", { at: "shop", epochs: "1h" })${bill}${told(`Open${name}`)}${steps}
   .local("Seen${name}", { at: "shop", result: type<void>() })${commits ? keep : ""}`;
   if (repeat === "none") return [session, code];
-  const bound =
-    repeat === "loop" ? `{ atMost: ${TURNS} }` : `/* @allow AURA1431 */ { until: "cancelled" }`;
+  const bound = repeat === "loop" ? `{ atMost: ${TURNS} }` : `{ until: "cancelled" }`;
   return [
     `rec Next { ${session} . { More . Next | Stop } }`,
     `.rec("Next", ${bound}, (b) => b${code}
@@ -148,8 +147,9 @@ function calleeOf(instalment: Instalment): string {
   .broadcast("Paid${name}", { ${optionsOf(instalment)} }).returns("Paid${name}");\n`;
 }
 
-function optionsOf({ hasUndo }: Instalment): string {
-  return `by: "provider", schema: z.string()${hasUndo ? "" : ", once: true"}`;
+function optionsOf({ hasUndo, repeat }: Instalment): string {
+  const isMarked = !hasUndo || repeat === "stream";
+  return `by: "provider", schema: z.string()${isMarked ? ", once: true" : ""}`;
 }
 
 function told(label: string): string {
