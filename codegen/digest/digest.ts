@@ -5,7 +5,7 @@
 import { graphOf } from "../reach/graph.ts";
 import type { FollowedImport } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
-import { readChoreographies } from "../read/choreography.ts";
+import { readCalled } from "../read/choreography.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import type { Instance } from "../read/instances.ts";
 import { expressionOf } from "../read/source.ts";
@@ -45,10 +45,8 @@ export function digestOf(choreography: SourceChoreography): Digested {
  * Computes a digest without the cache. `callers` lists the choreographies that are being hashed
  * further up the stack, as `path#name`, to stop at a recursive call.
  */
-function computeDigest(
-  { global, params, file, instance }: SourceChoreography,
-  callers: readonly string[],
-): Digested {
+function computeDigest(choreography: SourceChoreography, callers: readonly string[]): Digested {
+  const { global, params, file, instance } = choreography;
   if (isBuiltIn(file))
     return { digest: builtInDigestOf(global), files: [], unread: [], imports: [] };
   // Every choreography has an abort event, and its syntax node leads to the source file.
@@ -64,8 +62,7 @@ function computeDigest(
     // A built-in callee counts by name only, so that upgrading this package does not change a
     // user's digest. So does a recursive call.
     if (isBuiltIn(path) || callers.includes(place)) return name;
-    const found = readChoreographies(source.getProject().getSourceFileOrThrow(path), []);
-    const callee = found.find((each) => each.global.name === name);
+    const callee = readCalled(choreography, source.getProject().getSourceFileOrThrow(path), name);
     const digested = callee && computeDigest(callee, [...callers, place]);
     files.push(...(digested?.files ?? []));
     unread.push(...(digested?.unread ?? []));

@@ -61,6 +61,26 @@ export function readChoreographies(
   }).flat();
 }
 
+const calleeFiles = new WeakMap<
+  SourceChoreography,
+  Map<SourceFile, readonly SourceChoreography[]>
+>();
+
+/**
+ * Reads the choreography `name` of `file`, which `caller` calls. A caller reads each file once: the
+ * file may be its own, so reading it for each call would take quadratic time.
+ */
+export function readCalled(
+  caller: SourceChoreography,
+  file: SourceFile,
+  name: string,
+): SourceChoreography | undefined {
+  const files = calleeFiles.get(caller) ?? new Map<SourceFile, readonly SourceChoreography[]>();
+  const all = files.get(file) ?? readChoreographies(file, []);
+  calleeFiles.set(caller, files.set(file, all));
+  return all.find(({ global }) => global.name === name);
+}
+
 /**
  * Returns the fragment calls that this choreography runs as sub-protocols and that no file exports.
  * Only such calls have a `type`. Their scripts are generated along with this choreography's.

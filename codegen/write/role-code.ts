@@ -6,7 +6,7 @@ import type { SourceFile, ts } from "ts-morph";
 import { allNodes } from "../../dsl/projection/script.ts";
 import { checkChoreography } from "../problem.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
-import { readChoreographies } from "../read/choreography.ts";
+import { readCalled } from "../read/choreography.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf } from "../read/source.ts";
 import type { CalleeScripts, ProjectedRole } from "../read/source.ts";
@@ -48,7 +48,7 @@ export function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts):
   const known = calleeRolesCache.get(scripts);
   if (known !== undefined) return known;
   const file = sourceFileOf(caller).getProject().getSourceFileOrThrow(scripts.file);
-  const callee = readChoreographies(file, []).find(({ global }) => global.name === scripts.name);
+  const callee = readCalled(caller, file, scripts.name);
   const roles = callee === undefined ? [] : checkChoreography(callee).locals;
   calleeRolesCache.set(scripts, roles);
   return roles;
