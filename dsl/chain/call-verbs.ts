@@ -35,7 +35,7 @@ import type { SessionRest } from "../session/expect-type.ts";
 import type { EachOptions, InputsOption, MemberResults } from "./call-options.ts";
 import type { Chain, ExpectedLabel } from "./chain.ts";
 import type { CommitMark } from "./commits.ts";
-import type { AgreedContext, Audience, Nothing } from "./facts.ts";
+import type { AgreedContext, Audience, IfOptional, Nothing } from "./facts.ts";
 import type { Halted } from "./halted.ts";
 import type { BystanderFault, ExposedByCall } from "./sealing.ts";
 import type { CallOptions, LockOptions, OptionsOf } from "./options.ts";
@@ -373,22 +373,26 @@ export interface CallVerb<
       > &
       EachOptions<H, Rest, M[keyof M], Each, CommitFault<G>> &
       InputsOption<H, Facts, M[keyof M], Brought<HeaderOf<G>["own"]>, Each, Fed, Inputs>,
-  ): L extends Rest[[Each] extends [never] ? "called" : "star"]
+  ): L extends Rest["simple"]
     ? Chain<
         H,
         Rest["next"],
         Facts &
           ([Each] extends [never]
-            ? CallFact<H, G, M, L, Rest["absence"]>
+            ? CallFact<H, G, M, L, Rest["absence"] & IfOptional<Given>>
             : EachFact<G, M, L, Each>),
-        Views | ([Each] extends [never] ? Rest["missing"] | PrivateCall<G, L> : L),
+        | Views
+        | ([Each] extends [never] ? (Rest["missing"] & IfOptional<Given>) | PrivateCall<G, L> : L),
         StepAfter<
           Steps,
           CallStep<
             L,
             HeaderOf<G>,
             M,
-            Rest["option"] | CallMarks<Each, Fed, Inputs> | CommitMark<G> | ExposedByCall<G, Given>
+            | ("onTimeout" & IfOptional<Given>)
+            | CallMarks<Each, Fed, Inputs>
+            | CommitMark<G>
+            | ExposedByCall<G, Given>
           >,
           IfContract<G>
         >,
@@ -461,7 +465,7 @@ export interface AcquireVerb<
         ParamsOf<G>,
         PlayersContext<H, Facts, Views, M>
       >,
-  ): L extends (string extends Lock ? never : Rest["step"])
+  ): L extends (string extends Lock ? never : Rest["simple"])
     ? Chain<
         H,
         Rest["next"],
@@ -539,7 +543,7 @@ export interface ReleaseVerb<
         ParamsOf<G>,
         PlayersContext<H, Facts, Views, M>
       >,
-  ): L extends (HeldLock<Lock> extends Open ? Rest["step"] : never)
+  ): L extends (HeldLock<Lock> extends Open ? Rest["simple"] : never)
     ? Chain<
         H,
         Rest["next"],

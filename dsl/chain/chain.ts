@@ -28,7 +28,9 @@
  * error message, which the compiler then prints. `Rest` has the label type for each verb: `told`
  * for `broadcast`, `sent` for `send`, `star` for `collect`, `dealt` for `distribute`, and `step`
  * for `local`, `wait` and `check`. Each is the expected label, or a message if the verb does not
- * fit. After a wrong label, a verb returns `Halted`, which accepts anything.
+ * fit. After a wrong label, a verb returns `Halted`, which accepts anything. If only the step's `*`
+ * or `?` is wrong, the chain continues as written, so that later steps, the generated scripts and
+ * the application keep their types and report no further errors.
  */
 import type { Addressee, Collected, EachReceiver, View } from "../model/action.ts";
 import type { EventType, PayloadOf } from "../model/event.ts";
@@ -72,6 +74,7 @@ import type {
   LocalContext,
   MemberFact,
   MemberViews,
+  IfOptional,
   Nothing,
   Offered,
   OwnValueLabel,
@@ -183,13 +186,13 @@ export interface Chain<
       UnknownOptions<"broadcast", Given extends OptionNames["broadcast"] ? never : Given> &
       BroadcastOptions<H, Rest, Facts, By, E, S, Pins, Given, Views> &
       H["span"],
-  ): L extends Rest["told"]
+  ): L extends Rest["message"]
     ? "only" extends Given
       ? Chain<
           H,
           Rest["next"],
-          Facts & MemberFact<H["all"], L, E, Rest["absence"], Given>,
-          Views | MemberViews<Rest["missing"], Given>,
+          Facts & MemberFact<H["all"], L, E, Rest["absence"] & IfOptional<Given>, Given>,
+          Views | MemberViews<Rest["missing"] & IfOptional<Given>, Given>,
           StepAfter<Steps, BroadcastStep<L, By, BroadcastScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,
           Open
@@ -197,8 +200,8 @@ export interface Chain<
       : Chain<
           H,
           Rest["next"],
-          Facts & EventFact<H["all"], L, E, Rest["absence"]>,
-          Views | Rest["missing"],
+          Facts & EventFact<H["all"], L, E, Rest["absence"] & IfOptional<Given>>,
+          Views | (Rest["missing"] & IfOptional<Given>),
           StepAfter<Steps, BroadcastStep<L, By, BroadcastScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,
           Open
@@ -260,14 +263,20 @@ export interface Chain<
       > &
       SendOptions<H, Rest, Facts, By, To, Views> &
       H["span"],
-  ): L extends Rest["sent"]
+  ): L extends Rest["message"]
     ? [To] extends [H["families"]]
       ? Chain<
           H,
           Rest["next"],
           Facts &
-            Fact<To, L, View<PayloadOf<E>> | Rest["absence"] | Unaddressed<By, To, Given>> &
-            SenderFact<H, By, L, View<PayloadOf<E>> | Rest["absence"], Given>,
+            Fact<
+              To,
+              L,
+              | View<PayloadOf<E>>
+              | (Rest["absence"] & IfOptional<Given>)
+              | Unaddressed<By, To, Given>
+            > &
+            SenderFact<H, By, L, View<PayloadOf<E>> | (Rest["absence"] & IfOptional<Given>), Given>,
           Views | L,
           StepAfter<
             Steps,
@@ -280,8 +289,14 @@ export interface Chain<
       : Chain<
           H,
           Rest["next"],
-          Facts & EventFact<Audience<H, Exclude<By, H["families"]> | To>, L, E, Rest["absence"]>,
-          Views | Rest["missing"],
+          Facts &
+            EventFact<
+              Audience<H, Exclude<By, H["families"]> | To>,
+              L,
+              E,
+              Rest["absence"] & IfOptional<Given>
+            >,
+          Views | (Rest["missing"] & IfOptional<Given>),
           StepAfter<
             Steps,
             SendStep<L, By, To, false, ScriptOptions<WithSealing<Given, Sealed>>>,
@@ -332,12 +347,12 @@ export interface Chain<
       UnknownOptions<"collect", Given extends OptionNames["collect"] ? never : Given> &
       CollectOptions<H, Rest, Facts, By, E, S, Count, Given, Views> &
       H["span"],
-  ): L extends Rest["star"]
+  ): L extends Rest["simple"]
     ? Chain<
         H,
         Rest["next"],
-        Facts & CollectFact<H["all"], L, E, IncompleteLabel<Rest, Count>>,
-        Views | IncompleteLabel<Rest, Count>,
+        Facts & CollectFact<H["all"], L, E, IncompleteLabel<Rest, Count, Given>>,
+        Views | IncompleteLabel<Rest, Count, Given>,
         StepAfter<Steps, CollectStep<L, By, Count, CollectScriptOptions<Given>>, Given>,
         Declared & Known<L, E & OfEachMember>,
         Open
@@ -399,7 +414,7 @@ export interface Chain<
       > &
       DistributeOptions<To, Count> &
       H["span"],
-  ): L extends Rest["dealt"]
+  ): L extends Rest["simple"]
     ? Chain<
         H,
         Rest["next"],
@@ -464,7 +479,7 @@ export interface Chain<
         Rest["label"],
         Input
       >,
-  ): L extends Rest["step"]
+  ): L extends Rest["simple"]
     ? Chain<
         H,
         Rest["next"],
@@ -510,7 +525,7 @@ export interface Chain<
       HasAt &
       WaitOptions<At, Span, By, Count> &
       DateOptions<H, Facts, Given, Views>,
-  ): L extends Rest["step"]
+  ): L extends Rest["simple"]
     ? Chain<
         H,
         Rest["next"],
@@ -553,7 +568,7 @@ export interface Chain<
       ? Rest["step"] | (L & null)
       : LabelIfLacking<"check", Given, Rest["label"]>,
     options: OptionsOf<"check", OptionNames["check"], Given> & CheckOptions<At, Of>,
-  ): L extends Rest["step"]
+  ): L extends Rest["simple"]
     ? Chain<
         H,
         Rest["next"],

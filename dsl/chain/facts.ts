@@ -52,6 +52,16 @@ export type OwnValueLabel<H extends HeadType, At extends string, L> = At extends
   : never;
 
 /**
+ * `unknown` if the options `Given` say what to do without the step's value, and otherwise `never`.
+ * A step with `?` but without that option counts as required, so that its readers do not repeat
+ * the error.
+ * @tier internal
+ */
+export type IfOptional<Given> = [Given & ("onTimeout" | "onAbort")] extends [never]
+  ? never
+  : unknown;
+
+/**
  * `Agreed<T>` if `IsView` is `never`, and otherwise `View<T>`.
  * @tier internal
  */
@@ -222,8 +232,8 @@ export type LocalContext<
  * otherwise `never`.
  * @tier internal
  */
-export type IncompleteLabel<Rest extends SessionRest, Count> = Count extends "all"
-  ? Rest["missing"]
+export type IncompleteLabel<Rest extends SessionRest, Count, Given> = Count extends "all"
+  ? Rest["missing"] & IfOptional<Given>
   : Rest["label"];
 
 /**

@@ -52,6 +52,8 @@ interface WithHint<in out Rest extends SessionRest> {
   readonly parallel: Rest["parallel"] | OuterBuilderHint;
   readonly label: Rest["label"];
   readonly form: Rest["form"];
+  readonly simple: Rest["simple"];
+  readonly message: Rest["message"];
   readonly rec: Rest["rec"];
   readonly again: Rest["again"];
   readonly abort: Rest["abort"];

@@ -13,6 +13,7 @@ import type {
   AnyFacts,
   ChoiceStep,
   DeclaredAround,
+  FactsAround,
   FactsInside,
   HeadInTurn,
   HeadType,
@@ -54,8 +55,9 @@ import type {
   BodyFault,
   BranchesFault,
   ChoiceFacts,
+  DeclaredAdded,
   DeclaredIn,
-  FactsIn,
+  FactsAdded,
   LastFault,
   OpenAfterChoice,
   OpenAfterParallel,
@@ -92,7 +94,7 @@ type PartChain<
   Views extends string,
   Declared,
   Open extends string,
-> = Chain<H, Rest, Facts, Views, Nil, DeclaredAround<Declared>, Open>;
+> = Chain<H, Rest, FactsAround<Facts>, Views, Nil, DeclaredAround<Declared>, Open>;
 
 /**
  * The callbacks of a choice or a parallel, by first label. `P` lists the parts that the session
@@ -328,7 +330,7 @@ export interface ChoiceVerb<
     Chain<
       H,
       Rest["next"],
-      Facts & ChoiceFacts<Rest["parts"], B>,
+      Facts & ChoiceFacts<Facts, Rest["parts"], B>,
       Views | ViewsIn<B[keyof B]>,
       StepAfter<
         Steps,
@@ -337,7 +339,7 @@ export interface ChoiceVerb<
           : ChoiceStep<L, By, PartSteps<Rest["parts"], B>>,
         Given
       >,
-      Declared & PartDeclared<Rest["parts"], B, L>,
+      Declared & PartDeclared<Facts, Declared, Rest["parts"], B, L>,
       OpenAfterChoice<Rest["parts"], B> | DeferredChoiceOf<H, PartSteps<Rest["parts"], B>, By, Rest>
     >
   >;
@@ -412,10 +414,13 @@ export interface RecVerb<
     Chain<
       H,
       Rest["next"],
-      Facts & FactsIn<B>,
+      Facts & FactsAdded<Facts, B>,
       Views | ViewsIn<B>,
       Snoc<Steps, RecStep<L, Most, StepsIn<B>>>,
-      Declared & DeclaredIn<B> & FactsInside<FactsIn<B>, L> & TurnInside<LoopContext<Last>, L>,
+      Declared &
+        DeclaredAdded<Declared, B> &
+        FactsInside<FactsAdded<Facts, B>, L> &
+        TurnInside<LoopContext<Last>, L>,
       OpenAfterTurns<OpenIn<B>, Rest["rec"]>
     >
   >;
@@ -485,8 +490,8 @@ export interface ParallelVerb<
       Rest["next"],
       Facts &
         (Rest["form"] extends "race"
-          ? ChoiceFacts<Rest["parts"], B>
-          : ParallelFacts<Rest["parts"], B>),
+          ? ChoiceFacts<Facts, Rest["parts"], B>
+          : ParallelFacts<Facts, Rest["parts"], B>),
       Views | ViewsIn<B[keyof B]>,
       Snoc<
         Steps,
@@ -495,8 +500,10 @@ export interface ParallelVerb<
           : ParallelStep<L, PartSteps<Rest["parts"], B>>
       >,
       Declared &
-        PartDeclared<Rest["parts"], B, L> &
-        (Rest["form"] extends "race" ? RacedLabels<PartDeclared<Rest["parts"], B, L>> : unknown),
+        PartDeclared<Facts, Declared, Rest["parts"], B, L> &
+        (Rest["form"] extends "race"
+          ? RacedLabels<PartDeclared<Facts, Declared, Rest["parts"], B, L>>
+          : unknown),
       OpenAfterParallel<Open, B>
     >
   >;

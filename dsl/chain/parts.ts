@@ -16,6 +16,8 @@ import type {
   AbortStep,
   AgainStep,
   ChoiceStep,
+  DeclaredAround,
+  FactsAround,
   FactsInside,
   HeadType,
   Nil,
@@ -60,8 +62,8 @@ interface AnyChainState {
   readonly open: unknown;
 }
 
-/** The `Facts` at the end of the chain `C`. The next four types read its other parameters. @tier internal */
-export type FactsIn<C> = StateOf<C>["facts"];
+/** The `Facts` at the end of the chain `C`. The next four types read its other parameters. */
+type FactsIn<C> = StateOf<C>["facts"];
 
 /** @tier internal */
 export type ViewsIn<C> = StateOf<C>["views"] & string;
@@ -75,37 +77,52 @@ export type DeclaredIn<C> = StateOf<C>["declared"];
 /** @tier internal */
 export type OpenIn<C> = StateOf<C>["open"] & string;
 
+/**
+ * The intersection `All` without its member `Start`: the compiler infers `Added` from the members
+ * that remain. A part must hand its parent only what it has added. If it also returned what it
+ * started with, each part would contain all earlier ones, and the compiler, which compares and
+ * prints such a type as a tree, would take exponential time.
+ */
+type AddedTo<Start, All> = All extends Start & (infer Added) ? Added : never;
+
+/** The facts that the chain `C` of a part has added to the `Facts` of its parent. @tier internal */
+export type FactsAdded<Facts, C> = AddedTo<FactsAround<Facts>, FactsIn<C>>;
+
+/** The declarations that the chain `C` of a part has added to the `Declared` of its parent. @tier internal */
+export type DeclaredAdded<Declared, C> = AddedTo<DeclaredAround<Declared>, DeclaredIn<C>>;
+
 /** The union of the first labels of the parts that the session type expects. @tier internal */
 export type PartLabels<Parts> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>> ? L | PartLabels<Init> : never;
 
 /**
- * The facts after a choice. Values defined in a branch become optional, unless every continuing
+ * The facts that a choice adds. Values defined in a branch become optional, unless every continuing
  * branch defines them or only one branch continues.
  * @tier internal
  */
-export type ChoiceFacts<Parts, B> =
+export type ChoiceFacts<Facts, Parts, B> =
   IsSingle<ContinuingBranches<Parts, B>> extends true
-    ? FactsIn<B[ContinuingBranches<Parts, B> & keyof B]>
-    : JoinedFacts<OptionalFacts<Parts, B>, B[ContinuingBranches<Parts, B> & keyof B]>;
+    ? FactsAdded<Facts, B[ContinuingBranches<Parts, B> & keyof B]>
+    : JoinedFacts<Facts, OptionalFacts<Facts, Parts, B>, B[ContinuingBranches<Parts, B> & keyof B]>;
 
 /**
- * The values that each role knows after a choice with several continuing branches. `Maybe` has
+ * The values that each role learns in a choice with several continuing branches. `Maybe` has
  * every branch's values as optional, and `Ends` is the union of those branches' chains. A value
  * that a role knows at the end of every branch becomes required again. If the branches share only
  * internal (`~`) keys, there is no such value.
  */
-type JoinedFacts<Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
+type JoinedFacts<Facts, Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
   ? Maybe
-  : SharedFacts<Maybe, FactsIn<Ends>, keyof DeclaredIn<Ends>>;
+  : SharedFacts<Maybe, FactsAdded<Facts, Ends>, keyof DeclaredIn<Ends>>;
 
 /**
  * The facts `Maybe`, in which each of `Labels` is required for a role that knows it in every
  * branch. `Each` is the union of the branches' facts.
  */
 type SharedFacts<Maybe, Each, Labels> = {
-  readonly [R in keyof Maybe & keyof Each]: Omit<Maybe[R], Labels & keyof Each[R]> &
-    Pick<Each[R], Labels & keyof Each[R]>;
+  readonly [R in keyof Maybe]: R extends keyof Each
+    ? Omit<Maybe[R], Labels & keyof Each[R]> & Pick<Each[R], Labels & keyof Each[R]>
+    : Maybe[R];
 };
 
 /** `true` if the union `K` has exactly one member. */
@@ -127,12 +144,12 @@ type ContinuingBranches<Parts, B> =
     : never;
 
 /** The intersection of the facts of all continuing branches, with every value optional. */
-type OptionalFacts<Parts, B> =
+type OptionalFacts<Facts, Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
-    ? OptionalFacts<Init, B> &
+    ? OptionalFacts<Facts, Init, B> &
         (EndsInJump<StepsIn<B[L & keyof B]>> extends true
           ? unknown
-          : Optional<FactsIn<B[L & keyof B]>>)
+          : Optional<FactsAdded<Facts, B[L & keyof B]>>)
     : unknown;
 
 /**
@@ -168,13 +185,12 @@ type AllEndInJump<Parts> =
 type Optional<Facts> = { readonly [R in keyof Facts]: Partial<Facts[R]> };
 
 /**
- * The values that each role knows after parallel blocks: the intersection of the `Facts` types of
- * all blocks.
+ * The facts that parallel blocks add: those of all blocks.
  * @tier internal
  */
-export type ParallelFacts<Parts, B> =
+export type ParallelFacts<Facts, Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
-    ? FactsIn<B[L & keyof B]> & ParallelFacts<Init, B>
+    ? FactsAdded<Facts, B[L & keyof B]> & ParallelFacts<Facts, Init, B>
     : unknown;
 
 /** The list of each part's label and steps, in the order of the session type. @tier internal */
@@ -188,15 +204,18 @@ export type PartSteps<Parts, B> =
     : Nil;
 
 /**
- * The `Declared` that the parts of the step `Step` add: each part's labels, and its facts under the
- * key `"STEP: PART"`.
+ * The `Declared` that the parts of the step `Step` add: each part's labels, and its new facts under the
+ * key `"STEP: PART"`. Those are bound with `infer`, or the compiler would keep `FactsInside`
+ * unresolved, with all of `B` in it.
  * @tier internal
  */
-export type PartDeclared<Parts, B, Step extends string = never> =
+export type PartDeclared<Facts, Declared, Parts, B, Step extends string = never> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
-    ? DeclaredIn<B[L & keyof B]> &
-        FactsInside<FactsIn<B[L & keyof B]>, `${Step}: ${L}`> &
-        PartDeclared<Init, B, Step>
+    ? FactsAdded<Facts, B[L & keyof B]> extends infer Added
+      ? DeclaredAdded<Declared, B[L & keyof B]> &
+          FactsInside<Added, `${Step}: ${L}`> &
+          PartDeclared<Facts, Declared, Init, B, Step>
+      : never
     : unknown;
 
 /**

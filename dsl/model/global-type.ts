@@ -368,15 +368,18 @@ export type Fact<Audience extends string, L extends string, T> = {
   readonly [R in Audience]: Known<L, T>;
 };
 
+/** The values of `Role` in the `Facts` that a part adds, which may have none for it. @tier internal */
+export type FactsOf<Facts, Role> = Role extends keyof Facts ? Facts[Role] : unknown;
+
 /**
- * Stores the facts of a branch, block or loop body as seen from inside it, where its values are not
+ * Stores the facts that a branch, block or loop body adds, as seen from inside it, where they are not
  * optional. The actions in a script are typed with them.
  * @tier internal
  */
 export interface FactsInside<Facts, Part extends string = never> {
   readonly "~inner": Facts;
   /**
-   * The values that each role knows inside a branch, block or loop body, for typing the actions
+   * The values that each role learns inside a branch, block or loop body, for typing the actions
    * that are passed in `actions`. The key is a loop's label, or `"STEP: PART"` for a branch or a
    * block.
    */
@@ -391,6 +394,13 @@ export interface TurnInside<Turn, Loop extends string = never> {
   readonly "~turn": Turn;
   readonly "~turns": Known<Loop, Turn>;
 }
+
+/**
+ * The facts with which a branch, block or loop body starts. As a single member of its intersection,
+ * they can be taken out again, which leaves the facts that the part has added.
+ * @tier internal
+ */
+export type FactsAround<Facts> = { readonly [R in keyof Facts]: Facts[R] };
 
 /**
  * Links the `Declared` of a branch, block or loop body to that of the enclosing chain, so that

@@ -8,7 +8,7 @@
  * loop body. Its *facts* are the values that each role knows, by label. A step's context is not
  * stored while the chain grows, since a declaration file would then repeat all earlier facts at
  * every step. Instead, `SitesOf` lists each step with the labels before it, and `ContextAt` picks
- * those labels from the facts at the end of the step's own chain.
+ * those labels from the facts of the step's own chain and of the chains around it.
  *
  * The compiler prints a type's arguments in its errors. So the types that users see take only a
  * role, a label `L` and `G`, and look up the rest. Below, `S` is a `Site`, `P` a `RoleView`, and
@@ -20,6 +20,7 @@ import type { EachIn, ForMember, PassingInputs } from "../model/call-marks.ts";
 import type { AnyEvent, ByGroup, InputOf, PayloadOf } from "../model/event.ts";
 import type {
   ChoreographyType,
+  FactsOf,
   HeadType,
   Known,
   Nil,
@@ -177,16 +178,19 @@ export type IfContract<G> = [PassingIn<G>] extends [never] ? unknown : G;
 
 /**
  * The position of a nested chain: a branch, block or loop body. `Part` is the key under which
- * `"~facts"` stores the values that each role knows at its end. `Turn` is the extra context
- * (`turn`, `last`) from the enclosing loops, and `Loop` the innermost loop's label.
+ * `"~facts"` stores the values that each role learns in it. `Turn` is the extra context
+ * (`turn`, `last`) from the enclosing loops, and `Loop` the innermost loop's label. `Outer` is the
+ * scope of the enclosing chain, or `Nil`, and `Before` the labels that precede this one.
  */
-interface Scope<Part, Turn, Loop> {
+interface Scope<Part, Turn, Loop, Outer, Before> {
+  readonly outer: Outer;
+  readonly before: Before;
   readonly part: Part;
   readonly turn: Turn;
   readonly loop: Loop;
 }
 
-type AnyScope = Scope<unknown, unknown, unknown>;
+type AnyScope = Scope<unknown, unknown, unknown, unknown, unknown>;
 
 /**
  * One occurrence of a step in a contract. `Beside` is the names of the step's options (for a call,
@@ -274,13 +278,13 @@ type SitesInside<Step, Beside, In extends AnyScope, Before, Turns> = Step extend
   : Step extends { readonly blocks: infer Parts; readonly label: infer L extends string }
     ? SitesInParts<Parts, L, In, Before, Turns>
     : Step extends { readonly steps: infer Body; readonly label: infer L }
-      ? SitesIn<Body, Scope<L, In["turn"] & At<Turns, L>, L>, Before, Turns>
+      ? SitesIn<Body, Scope<L, In["turn"] & At<Turns, L>, L, In, Before>, Before, Turns>
       : never;
 
 type SitesInParts<Parts, Step extends string, In extends AnyScope, Before, Turns> =
   Parts extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
     ?
-        | SitesIn<Steps, Scope<`${Step}: ${L}`, In["turn"], In["loop"]>, Before, Turns>
+        | SitesIn<Steps, Scope<`${Step}: ${L}`, In["turn"], In["loop"], In, Before>, Before, Turns>
         | SitesInParts<Init, Step, In, Before, Turns>
     : never;
 
@@ -301,7 +305,7 @@ interface Contract<G> {
   /** The standard fields of every action's context, such as `params` and `device`. */
   readonly own: At<Of<G, "head">, "own">;
   /**
-   * The values that each role knows at the end of the main chain (under `""`) and of each branch,
+   * The values that each role learns in the main chain (under `""`) and in each branch,
    * block and loop body.
    */
   readonly parts: Known<"", Of<G, "facts">> &
@@ -323,7 +327,7 @@ type Of<G, Key> = At<NonNullable<At<G, "~type">>, Key>;
 /** The union of the sites (occurrences of a step, with their scope) in the contract `G`. */
 type SitesOf<G> = SitesIn<
   Of<G, "steps">,
-  Scope<"", unknown, never>,
+  Scope<"", unknown, never, Nil, never>,
   never,
   At<Of<G, "declared">, "~turns">
 >;
@@ -654,22 +658,32 @@ type KeysIn<All> = All extends unknown ? keyof All : never;
  * one member per site.
  */
 type FactsAt<S, P extends RoleFacts> = S extends AnySite
-  ? KnownBefore<S["scope"]["part"], P, S["before"] & keyof KnownIn<S["scope"]["part"], P>>
+  ? KnownAround<S["scope"], S["before"], P>
   : never;
 
 /**
- * Picks `Labels` from the values that the role knows at the end of the chain `Part`. Unlike `Pick`,
+ * The role's values with the labels `Before` in the scope `In`, and the earlier ones in the scopes
+ * around it. Each scope has its own `Before`, because an enclosing chain also has the values of the
+ * other branches.
+ */
+type KnownAround<In, Before, P extends RoleFacts> = In extends AnyScope
+  ? KnownAround<In["outer"], In["before"], P> &
+      KnownBefore<In["part"], P, Before & keyof KnownIn<In["part"], P>>
+  : unknown;
+
+/**
+ * Picks `Labels` from the values that the role learns in the chain `Part`. Unlike `Pick`,
  * it does not take those values as a type argument.
  */
 type KnownBefore<Part, P extends RoleFacts, Labels extends keyof KnownIn<Part, P>> = {
   readonly [L in Labels]: KnownIn<Part, P>[L];
 };
 
-/** The values that the role knows at the end of the chain `Part`. */
-type KnownIn<Part, P extends RoleFacts> = At<At<P["parts"], Part>, P["role"]>;
+/** The values that the role learns in the chain `Part`. */
+type KnownIn<Part, P extends RoleFacts> = FactsOf<At<P["parts"], Part>, P["role"]>;
 
 /**
- * The values that a role knows at the end of each chain, recovered from the type of any `Entry` of
+ * The values that a role learns in each chain, recovered from the type of any `Entry` of
  * its actions.
  * @tier internal
  */
@@ -680,7 +694,7 @@ export type KnownByEntry<Entry> = Entry extends
   : never;
 
 type KnownInParts<P extends AnyRoleView> = {
-  [Part in keyof P["parts"]]: KnownIn<Part, P>;
+  [Part in keyof P["parts"]]: At<P["parts"][Part], P["role"]>;
 }[keyof P["parts"]];
 
 type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
@@ -692,7 +706,7 @@ type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
 type TurnAt<In extends AnyScope, P extends RoleFacts> = [In["loop"]] extends [never]
   ? unknown
   : [`${P["name"]} ${P["role"]} ${In["loop"] & string}` & P["uncounted"]] extends [never]
-    ? LoopContextFor<In["turn"], keyof At<At<P["declared"], "~inner">, P["role"]>>
+    ? LoopContextFor<In["turn"], keyof FactsOf<At<P["declared"], "~inner">, P["role"]>>
     : unknown;
 
 /**

@@ -13,6 +13,7 @@ import type {
   ChoiceStep,
   ChoreographyType,
   FactsInside,
+  FactsOf,
   HeadType,
   Known,
   Nil,
@@ -102,9 +103,7 @@ type TurnOf<Declared> = Declared extends TurnInside<unknown> ? Declared["~turn"]
  * optional.
  */
 type FactsOfParts<Declared, Role extends string> =
-  Declared extends FactsInside<unknown>
-    ? Declared["~inner"][Role & keyof Declared["~inner"]]
-    : unknown;
+  Declared extends FactsInside<unknown> ? FactsOf<Declared["~inner"], Role> : unknown;
 
 /**
  * The environment of a projection: the enclosing loops, innermost last, and the choices being

@@ -17,7 +17,13 @@
  */
 import type { Nil, Snoc } from "../model/global-type.ts";
 import type { Misread, WrongVerb } from "./faults.ts";
-import type { LabelFor, LongFormLabelFor, NeverMissing, WrongDecider } from "./label-type.ts";
+import type {
+  IfDecided,
+  LabelFor,
+  LongFormLabelFor,
+  NeverMissing,
+  WrongDecider,
+} from "./label-type.ts";
 import type { Plain, ReadItems } from "./parse-type.ts";
 import type {
   AnyLongForm,
@@ -40,6 +46,13 @@ import type {
 interface LabelsByVerb<Label extends string, F extends Form> {
   readonly label: Label;
   readonly form: F;
+  /**
+   * `Label` if the step has no parts and is no jump, whatever its marks, and otherwise `never`. A
+   * verb with that label continues the chain, even if it has reported a wrong mark.
+   */
+  readonly simple: F extends Marked ? Label : never;
+  /** `simple` for `broadcast` and `send`, which can also begin a branch. */
+  readonly message: F extends Marked | "first" ? Label : never;
   /** The label argument of `broadcast`. */
   readonly told: LabelFor<Label, F, "step" | "step?" | "first">;
   /** The label argument of `send`. */
@@ -91,6 +104,9 @@ interface LabelsByVerb<Label extends string, F extends Form> {
   readonly orAbort: F extends `${string}?` ? "onAbort" : never;
 }
 
+/** The forms that differ only in the marks `*` and `?`. */
+type Marked = "step" | "step?" | "star" | "star?";
+
 /** The options that every message step requires. */
 type Needs = "by" | "within";
 
@@ -106,6 +122,8 @@ type NeedsOf<F extends Form> = Needs | (F extends `${string}?` ? "onTimeout" : n
 export interface ExpectStep<in out L extends string, in out Tail, in out End> {
   readonly label: L;
   readonly form: "step";
+  readonly simple: L;
+  readonly message: L;
   readonly told: L;
   readonly sent: L;
   readonly step: L;
@@ -140,6 +158,8 @@ export interface ExpectStep<in out L extends string, in out Tail, in out End> {
 export interface ExpectStar<in out L extends string, in out Tail, in out End> {
   readonly label: L;
   readonly form: "star";
+  readonly simple: L;
+  readonly message: L;
   readonly told: WrongVerb<L, "star">;
   readonly sent: WrongVerb<L, "star">;
   readonly step: WrongVerb<L, "star">;
@@ -202,6 +222,8 @@ export interface ExpectLongForm<
 > {
   readonly label: Label;
   readonly form: F;
+  readonly simple: F extends Marked ? IfDecided<Label, P> : never;
+  readonly message: F extends Marked | "first" ? IfDecided<Label, P> : never;
   readonly told: LongFormLabelFor<Label, F, "step" | "step?" | "first", P, "role">;
   readonly sent: LongFormLabelFor<Label, F, "step" | "step?" | "first", P, "role" | "receiver">;
   readonly step: LongFormLabelFor<Label, F, "step", P, "role" | "roles">;

@@ -148,8 +148,14 @@ const verbs = {
     "'%' is the first step of a branch",
     "Write it with a broadcast or send by the deciding role",
   ],
-  star: ["'%*' is a step of every member of a family", "Write it with collect or distribute"],
-  "star?": ["'%*' is a step of every member of a family", "Write it with collect or distribute"],
+  star: [
+    "'%*' is a step of every member of a family",
+    "Write it with collect or distribute, or remove the '*' in the session",
+  ],
+  "star?": [
+    "'%*' is a step of every member of a family",
+    "Write it with collect or distribute, or remove the '*' in the session",
+  ],
   "step?": [
     "'%?' is optional",
     "Write it with send, broadcast or call, or write '%*?' in the session",

@@ -52,6 +52,10 @@ export interface WrongDecider<Decider extends string, By extends string> {
   readonly by: By;
 }
 
+/** `Label`, or `never` if the long form `P` begins a branch with another role than its decider. */
+export type IfDecided<Label extends string, P extends AnyLongForm> =
+  LongFormKind<P> extends "undecided" ? never : Label;
+
 /** The error message for a verb that does not fit the long form `P` of the step labelled `L`. */
 type WrongLongForm<L extends string, P extends AnyLongForm> =
   P["roles"] extends WrongDecider<infer Decider, infer By>

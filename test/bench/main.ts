@@ -18,6 +18,7 @@ import { benchPage } from "./page.ts";
 import { benchRecovery } from "./recovery.ts";
 import { benchRelay } from "./relay.ts";
 import { benchReplicateWith } from "./replicate-with.ts";
+import { benchRows } from "./rows.ts";
 import { benchSign } from "./sign.ts";
 import { benchSignatures } from "./signatures.ts";
 import { benchSimulator } from "./simulator.ts";
@@ -46,6 +47,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   recovery: benchRecovery,
   relay: benchRelay,
   "replicate-with": benchReplicateWith,
+  rows: benchRows,
   serve: benchServe,
   "serve-commits": benchCommits,
   "serve-stores": benchStores,

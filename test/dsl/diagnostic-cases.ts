@@ -58,7 +58,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1004",
     name: "one role's step for a family's",
     global: s.poll("Ask*", [ask]),
-    says: "Ask: 'Ask*' is a step of every member of a family. Write it with collect or distribute.",
+    says: "Ask: 'Ask*' is a step of every member of a family. Write it with collect or distribute, or remove the '*' in the session.",
   },
   {
     code: "AURA1005",

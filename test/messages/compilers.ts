@@ -15,6 +15,8 @@ export const sampledVersions: readonly Version[] =
 export interface Complaint {
   /** File name without folder and ending. */
   readonly program: string;
+  /** The file's path from the repository's root. */
+  readonly path: string;
   readonly line: number;
   /** What the compiler prints, its continuation lines included, without the file's path. */
   readonly text: string;
@@ -46,8 +48,13 @@ function parse(output: string): readonly Complaint[] {
     const start = /^(.*?)([^/\\]+)\.ts\((\d+),(\d+)\): (.*)$/.exec(line);
     const last = found.at(-1);
     if (start !== null) {
-      const [, , program = "", row = "", column = "", text = ""] = start;
-      found.push({ program, line: Number(row), text: `${row}:${column} ${text}` });
+      const [, folder = "", program = "", row = "", column = "", text = ""] = start;
+      found.push({
+        program,
+        path: `${folder}${program}.ts`,
+        line: Number(row),
+        text: `${row}:${column} ${text}`,
+      });
     } else if (line.startsWith("error ")) {
       // No file is at fault, so nothing was checked.
       throw new Error(line);

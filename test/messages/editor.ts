@@ -10,8 +10,8 @@ export interface HoverText {
 }
 
 export interface Editor {
-  /** What is offered where `|` stands in `text`. */
-  readonly offers: (text: string) => readonly string[];
+  /** What is offered where the last `cursor`, a `|` by default, stands in `text`. */
+  readonly offers: (text: string, cursor?: string) => readonly string[];
   /** The doc comment that hover shows at each of the offsets in `text`. */
   readonly hover: (text: string, offsets: readonly number[]) => readonly HoverText[];
   /** Opens `text` and asks for everything that an editor shows after a keystroke at `at`. */
@@ -46,9 +46,9 @@ export function openEditor(path: string, { isBuilt = false } = {}): Editor {
     open = { text, version: open.version + 1 };
   };
   return {
-    offers: (text) => {
-      const at = text.lastIndexOf("|");
-      show(text.slice(0, at) + text.slice(at + 1));
+    offers: (text, cursor = "|") => {
+      const at = text.lastIndexOf(cursor);
+      show(text.slice(0, at) + text.slice(at + cursor.length));
       const found = service.getCompletionsAtPosition(file, at, {});
       return (found?.entries ?? []).map(({ name }) => name);
     },
