@@ -12,9 +12,10 @@ import {
   packageAround,
   sourceOfBuilt,
 } from "../project/built-files.ts";
+import { originalOf, staleFileOf } from "../project/copied-files.ts";
 import type { SourceProblem } from "../problem.ts";
 import type { FollowedImport } from "../reach/graph.ts";
-import { fileOf, isInOtherPackage, resolveWith } from "../reach/resolve.ts";
+import { fileOf } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { placeOfNode } from "../read/source.ts";
 import { bindingsOf } from "../reach/scope.ts";
@@ -107,14 +108,17 @@ class ImportCheck {
    */
   doubts(contract: string, entries: readonly string[]): readonly Doubt[] {
     const digested = this.#digested;
-    const stale = digested === undefined ? [] : this.#staleBuild(digested, entries);
+    const stale =
+      digested === undefined
+        ? []
+        : [...this.#staleCopy(digested), ...this.#staleBuild(digested, entries)];
     if (this.#import.specifier.startsWith(".")) return stale;
     return [...this.#brokenSettings(), ...stale, ...this.#rivals(contract)];
   }
 
   bundledAs(path: string): readonly Doubt[] {
     return this.#compare(
-      isInOtherPackage(path, this.#from) ? undefined : path,
+      this.#import.resolver.isInOtherPackage(path, this.#from) ? undefined : path,
       "in the bundler",
       "Give the tsconfig the bundler's aliases as paths, and its conditions as customConditions",
       () => true,
@@ -144,7 +148,7 @@ class ImportCheck {
     const [own, ...others] = resolver.configs.governing(this.#from);
     const options = own?.options ?? {};
     const compareWith = (rival: ts.CompilerOptions, where: string, todo: string) => {
-      const found = resolveWith([rival], specifier, this.#from);
+      const found = resolver.resolveWith([rival], specifier, this.#from);
       // An import that one project cannot resolve is an error of that project's compiler.
       return found.kind === "missing" ? [] : this.#compare(fileOf(found), where, todo);
     };
@@ -219,6 +223,26 @@ class ImportCheck {
     return [this.#doubt(`${what}, so an edit there keeps the digest`, todo, files)];
   }
 
+  /** The digest reads a package's copy, since that runs. An edit of its original would go unnoticed. */
+  #staleCopy(path: string): readonly Doubt[] {
+    const copy = this.#import.resolver.packages.copyAround(path, this.#from);
+    const stale = copy === undefined ? undefined : staleFileOf(copy, path);
+    if (stale === undefined) return [];
+    return [
+      this.#doubt(
+        `${stale.copied} differs from its original ${stale.original}, so the digest may differ from that of a new installation`,
+        "Delete node_modules and install again; then run aura generate",
+        [stale.copied, stale.original],
+      ),
+    ];
+  }
+
+  /** The dates of a copy's files are those of its installation, so a build is judged by its original. */
+  #uncopied(path: string): string | undefined {
+    const copy = this.#import.resolver.packages.copyAround(path, this.#from);
+    return copy === undefined ? path : originalOf(copy, path);
+  }
+
   /** Checks a build that the digest does not read, and so also the files that it imports. */
   #staleBuilds(entry: string): readonly Doubt[] {
     const files = filesOfBuild(entry, this.#import.resolver);
@@ -226,18 +250,22 @@ class ImportCheck {
   }
 
   /** @param entries are compared in place of `built` if they import it, since a chunk has no source of its own */
-  #staleBuild(built: string, entries: readonly string[]): readonly Doubt[] {
+  #staleBuild(path: string, entries: readonly string[]): readonly Doubt[] {
     const { resolver } = this.#import;
+    const built = this.#uncopied(path);
+    if (built === undefined) return [];
     const source = sourceOfBuilt(built);
     const newer = source === undefined ? undefined : newerSource(built, source, resolver);
     if (newer === undefined) return [];
     // A checkout or a comment makes a source newer too, and an incremental build then writes nothing.
     if (isCompiledSource(built, resolver)) return [];
-    const importers = entries.filter(
-      (entry) =>
-        packageAround(entry) === packageAround(built) &&
-        filesOfBuild(entry, resolver).includes(built),
-    );
+    const importers = entries
+      .flatMap((entry) => this.#uncopied(entry) ?? [])
+      .filter(
+        (entry) =>
+          packageAround(entry) === packageAround(built) &&
+          filesOfBuild(entry, resolver).includes(built),
+      );
     const compared = importers.length > 0 ? importers : [built];
     if (compared.every((entry) => matchesSource(entry, resolver))) return [];
     return [

@@ -216,5 +216,5 @@ function commonFolder(folder: string, path: string): string {
  * be committed.
  */
 function escapeIgnoredFolders(path: string): string {
-  return path.replaceAll(/(?<=^|\/)(generated|dist|build|out)(?=\/)/g, "_$1");
+  return path.replaceAll(/(?<=^|\/)(generated|dist|build|out|node_modules|\.pnpm)(?=\/)/g, "_$1");
 }

@@ -9,6 +9,7 @@ import { ts } from "ts-morph";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { compilerHost } from "../files/compiler-host.ts";
 import { packageRoot } from "../files/own-package.ts";
+import { LocalPackages, installRootOf } from "./local-packages.ts";
 import { Configs } from "./tsconfig.ts";
 
 const packageName = "aura-choreography";
@@ -42,13 +43,14 @@ const declarationEnding = /\.d\.([cm]?)ts$/;
 
 export class Resolver {
   readonly configs: Configs = new Configs();
+  readonly packages: LocalPackages = new LocalPackages();
   readonly #resolved = new Map<string, Resolution>();
 
   resolve(specifier: string, from: string): Resolution {
     const projects = this.configs.governing(from).map(({ path }) => path);
     const key = [specifier, posix.dirname(from), ...projects].join("\0");
     const resolution =
-      this.#resolved.get(key) ?? resolveWith(this.#optionsFor(from), specifier, from);
+      this.#resolved.get(key) ?? this.resolveWith(this.#optionsFor(from), specifier, from);
     this.#resolved.set(key, resolution);
     return resolution;
   }
@@ -60,7 +62,9 @@ export class Resolver {
   isAbsent(specifier: string, from: string): boolean {
     // A scheme, as in bun:sqlite, belongs to the platform. Yarn's Plug'n'Play has no folders to look in.
     if (/^[a-z]{2,}:/.test(specifier) || "pnp" in process.versions) return false;
-    return this.resolve(specifier, from).kind === "missing" && !isInstalled(specifier, from);
+    if (this.resolve(specifier, from).kind !== "missing") return false;
+    const manifest = installedManifest(specifier, from);
+    return manifest === undefined || this.packages.copyAround(manifest, from) !== undefined;
   }
 
   /**
@@ -88,8 +92,50 @@ export class Resolver {
   ): boolean {
     const plain = candidates.map(({ moduleResolution }) => present({ moduleResolution }));
     return (
-      fileOf(resolveWith(plain, specifier, from)) !==
-      fileOf(resolveWith(candidates, specifier, from))
+      fileOf(this.resolveWith(plain, specifier, from)) !==
+      fileOf(this.resolveWith(candidates, specifier, from))
+    );
+  }
+
+  /** Resolves an import with the first of `candidates` that finds a file. */
+  resolveWith(
+    candidates: readonly ts.CompilerOptions[],
+    specifier: string,
+    from: string,
+  ): Resolution {
+    if (isAlwaysLibrary(specifier)) {
+      const name = isBuiltin(specifier) ? specifier.replace(/^(?:node:)?/, "node:") : packageName;
+      return { kind: "library", name };
+    }
+    for (const options of candidates) {
+      const path = resolveModuleFile(specifier, from, options);
+      if (path === undefined) continue;
+      // This package's files are a library, even through a relative import. Only among the built-in
+      // protocols do they count as the author's own code.
+      if (packageFolderOf(path) !== undefined && !(isBuiltIn(path) && isBuiltIn(from))) {
+        return { kind: "library", name: packageName };
+      }
+      if (this.isInOtherPackage(path, from)) return { kind: "library", name: specifier };
+      if (!declarationEnding.test(path)) return { kind: "own", path };
+      const code = [
+        resolveModuleFile(specifier, from, { ...options, noDtsResolution: true }),
+        path.replace(declarationEnding, ".$1js"),
+      ].find((each) => each !== undefined && compilerHost.fileExists(each));
+      return { kind: "own", path: code ?? path, types: path };
+    }
+    return { kind: "missing", name: specifier };
+  }
+
+  /**
+   * Returns whether `path` is in an installed package other than that of `from`. A workspace package
+   * is the user's own, whether a link leads out of node_modules to it or it was copied there.
+   */
+  isInOtherPackage(path: string, from: string): boolean {
+    const root = installRootOf(path);
+    return (
+      root !== "" &&
+      root !== installRootOf(from) &&
+      this.packages.copyAround(path, from) === undefined
     );
   }
 
@@ -103,43 +149,6 @@ export class Resolver {
 /** Returns whether `specifier` names this package or a module of Node, which no setting redirects. */
 export function isAlwaysLibrary(specifier: string): boolean {
   return specifier.split("/")[0] === packageName || isBuiltin(specifier);
-}
-
-/** Resolves an import with the first of `candidates` that finds a file. */
-export function resolveWith(
-  candidates: readonly ts.CompilerOptions[],
-  specifier: string,
-  from: string,
-): Resolution {
-  if (isAlwaysLibrary(specifier)) {
-    const name = isBuiltin(specifier) ? specifier.replace(/^(?:node:)?/, "node:") : packageName;
-    return { kind: "library", name };
-  }
-  for (const options of candidates) {
-    const path = resolveModuleFile(specifier, from, options);
-    if (path === undefined) continue;
-    // This package's files are a library, even through a relative import. Only among the built-in
-    // protocols do they count as the author's own code.
-    if (packageFolderOf(path) !== undefined && !(isBuiltIn(path) && isBuiltIn(from))) {
-      return { kind: "library", name: packageName };
-    }
-    if (isInOtherPackage(path, from)) return { kind: "library", name: specifier };
-    if (!declarationEnding.test(path)) return { kind: "own", path };
-    const code = [
-      resolveModuleFile(specifier, from, { ...options, noDtsResolution: true }),
-      path.replace(declarationEnding, ".$1js"),
-    ].find((each) => each !== undefined && compilerHost.fileExists(each));
-    return { kind: "own", path: code ?? path, types: path };
-  }
-  return { kind: "missing", name: specifier };
-}
-
-/**
- * Returns whether `path` is in an installed package other than that of `from`. A workspace package
- * is the user's own, since its resolved symlink leads outside node_modules.
- */
-export function isInOtherPackage(path: string, from: string): boolean {
-  return installRootOf(path) !== "" && installRootOf(path) !== installRootOf(from);
 }
 
 /**
@@ -173,24 +182,18 @@ function resolveModuleFile(
   return resolvedModule?.resolvedFileName;
 }
 
-/** The folder of the installed package that holds `path`; empty outside node_modules. */
-function installRootOf(path: string): string {
-  return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? "";
-}
-
 /**
- * Returns whether the package that `specifier` names is in node_modules, even if TypeScript
- * resolves no file in it.
+ * Returns the package.json of the package that `specifier` names if that is in node_modules, even
+ * if TypeScript resolves no file in it.
  */
-function isInstalled(specifier: string, from: string): boolean {
+function installedManifest(specifier: string, from: string): string | undefined {
   const name = /^(?:@[^/]+\/)?[^./#][^/]*/.exec(specifier)?.[0];
-  if (name === undefined) return false;
+  if (name === undefined) return undefined;
   const manifest = ts.findConfigFile(
     posix.dirname(from),
     compilerHost.fileExists,
     `node_modules/${name}/package.json`,
   );
-  return (
-    manifest !== undefined && installRootOf(realpathSync(manifest).replaceAll("\\", "/")) !== ""
-  );
+  const real = manifest === undefined ? "" : realpathSync(manifest).replaceAll("\\", "/");
+  return installRootOf(real) === "" ? undefined : real;
 }
