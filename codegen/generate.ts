@@ -4,7 +4,7 @@
  */
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
-import type { SourceFile } from "ts-morph";
+import type { Project, SourceFile } from "ts-morph";
 import { ProtocolError } from "../dsl/index.ts";
 import { hasScripts, ownCallees } from "./project/callees.ts";
 import { leaksIn } from "./check/leaks.ts";
@@ -13,9 +13,8 @@ import type { Compilation } from "./compile.ts";
 import { restoreLegacyDigest } from "./digest/legacy.ts";
 import {
   entriesOf,
-  generatedIn,
+  generatedAmong,
   isHandWritten,
-  orphansIn,
   protocolsOfOthers,
   sourcesIn,
 } from "./project/generated-files.ts";
@@ -36,6 +35,8 @@ import {
   requireText,
 } from "./files/text-file.ts";
 import { asInput, noteOutput } from "./files/inputs.ts";
+import { SourceMemo, workOn } from "./files/source-cache.ts";
+import type { SourceCache } from "./files/source-cache.ts";
 import { withResolvableImports } from "./project/turbopack.ts";
 import { warningsIn } from "./check/warnings.ts";
 import { isSameProgram, isSameText } from "./write/compare.ts";
@@ -135,6 +136,8 @@ interface GenerationRequest {
   readonly onFile?: OnFile | undefined;
   /** The legacy digests that a watcher's runs have seen. This run adds to it. */
   readonly legacyDigests?: Map<string, string>;
+  /** The work of a watcher's earlier runs. This run updates it. */
+  readonly cache?: SourceCache;
 }
 
 export interface Generation {
@@ -159,12 +162,31 @@ function isEmpty({ choreographies, problems }: Compilation): boolean {
   return choreographies.length === 0 && problems.length === 0;
 }
 
+const compilations = new SourceMemo<Compilation>();
+
 /**
  * Compiles `source`. `taken` holds the protocol names in use, each as a `scriptsKey`, so that a
  * duplicate is reported.
  */
 function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
-  return { path: source.getFilePath(), source, ...compile(source, taken) };
+  const alone = compilations.of(source, () => compile(source));
+  const names = alone.choreographies.map(scriptsKey);
+  const isDuplicate = names.some((name) => taken.has(name));
+  const compilation = isDuplicate ? workOn(source, () => compile(source, taken)) : alone;
+  for (const name of names) taken.add(name);
+  return { path: source.getFilePath(), source, ...compilation };
+}
+
+/** Returns a function that parses sources into one project, unless a watcher's cache has them. */
+function openerFor({ cwd, cache }: GenerationRequest): (path: string) => SourceFile {
+  const openIn = (project: Project, path: string): SourceFile => {
+    const source = onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path));
+    ownModules(source);
+    return source;
+  };
+  if (cache !== undefined) return cache.begin((path) => openIn(openProject(), path));
+  const project = openProject();
+  return (path) => openIn(project, path);
 }
 
 /**
@@ -175,13 +197,10 @@ function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
  */
 function compileAll(request: GenerationRequest): readonly Compiled[] {
   const { paths, optional = [], isNamed, cwd, check, onFile } = request;
-  const project = openProject();
-  const open = (path: string) =>
-    onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path));
+  const open = openerFor(request);
   // Add all files first, because each later addition makes ts-morph rebuild its program.
   const sources = paths.map(open);
   const others = check ? [] : optional.map(open);
-  for (const source of [...sources, ...others]) ownModules(source);
   const taken = namesTakenBeside(paths);
   const compiled = [...new Set(sources)].map((source, done, all) => {
     onFile?.(done, all.length);
@@ -214,8 +233,8 @@ function compileAll(request: GenerationRequest): readonly Compiled[] {
 }
 
 /** Returns whether a source's scripts are missing or stale, and may be overwritten. */
-function needsWriting({ path, locals }: Compiled): boolean {
-  const files = filesToGenerate(path, locals);
+function needsWriting({ path, source, locals }: Compiled): boolean {
+  const files = workOn(source, () => filesToGenerate(path, locals));
   return (
     files.some(
       ([file, text]) =>
@@ -231,22 +250,22 @@ function needsWriting({ path, locals }: Compiled): boolean {
 export function generateAll(request: GenerationRequest): Generation {
   const { folders, cwd, check } = request;
   const { compiled, errorFree, wanted, warnings } = planOf(compileAll(request), request);
-  if (!check) for (const path of wanted.keys()) refuseHandWritten(path, cwd);
+  if (!check)
+    for (const [path, { isOnDisk }] of wanted) if (!isOnDisk) refuseHandWritten(path, cwd);
   const foldersWithErrors = new Set(
     compiled.flatMap(({ path, problems }) => (problems.length > 0 ? resolve(path, "..") : [])),
   );
-  const stale = new Set([
-    ...errorFree.flatMap(({ path }) => generatedFrom(resolve(path))),
-    ...folders.filter((folder) => !foldersWithErrors.has(folder)).flatMap(orphansIn),
-  ]);
+  const stray = strayFiles(
+    new Set(errorFree.map(({ path }) => resolve(path))),
+    new Set(folders.filter((folder) => !foldersWithErrors.has(folder))),
+    wanted,
+  );
   // Remove before writing. On a case-insensitive file system, a stale file can be the same file
   // that is written next.
-  const removed = [...stale]
-    .filter((path) => !wanted.has(path))
-    .map((path) => removeStray(path, cwd, check));
+  const removed = stray.map((path) => removeStray(path, cwd, check));
   return {
     outcomes: [
-      ...[...wanted].map(([path, text]) => updateFile(path, text, cwd, check)),
+      ...[...wanted].map(([file, output]) => updateOutput(file, output, request)),
       ...removed,
     ],
     problems: compiled.flatMap(({ problems }) => problems),
@@ -256,30 +275,63 @@ export function generateAll(request: GenerationRequest): Generation {
   };
 }
 
+/** A file to generate. */
+interface Output {
+  readonly source: SourceFile;
+  readonly text: string;
+  /** True once a run has brought it up to date. If it then changes, the cache drops its source. */
+  isOnDisk: boolean;
+}
+
+/** The results for one source without errors. */
+interface Printed {
+  readonly scripts: readonly (readonly [string, Output])[];
+  readonly roleModules: readonly (readonly [string, Output])[];
+  readonly warnings: readonly string[];
+}
+
+const printed = new SourceMemo<Printed>();
+
+function printedFor(
+  { path, source, choreographies, locals }: Compiled,
+  { cwd, legacyDigests }: GenerationRequest,
+): Printed {
+  const outputOf = ([file, text]: readonly [string, string]) =>
+    [file, { source, text, isOnDisk: false }] as const;
+  return printed.of(source, () => {
+    if (legacyDigests !== undefined)
+      for (const each of choreographies) restoreLegacyDigest(each, legacyDigests);
+    return {
+      scripts: filesToGenerate(path, locals).map(outputOf),
+      roleModules: [...roleModulesOf(locals)].map(outputOf),
+      warnings: warningsIn(choreographies, (file) => relative(cwd, file)),
+    };
+  });
+}
+
 interface Plan {
   readonly compiled: readonly Compiled[];
   readonly errorFree: readonly Compiled[];
-  /** The text of each file to write, by path. */
-  readonly wanted: ReadonlyMap<string, string>;
+  /** The files to write, by path. */
+  readonly wanted: ReadonlyMap<string, Output>;
   readonly warnings: readonly string[];
 }
 
 /** Prints the files of the sources without errors. A leak shows only in those files, and is an error too. */
 function planOf(compiled: readonly Compiled[], request: GenerationRequest): Plan {
-  const { cwd, legacyDigests } = request;
-  const named = (path: string) => relative(cwd, path);
   const errorFree = compiled.filter(({ problems }) => problems.length === 0);
-  const choreographies = errorFree.flatMap((each) => each.choreographies);
-  if (legacyDigests !== undefined)
-    for (const each of choreographies) restoreLegacyDigest(each, legacyDigests);
-  const roles = errorFree.flatMap(({ locals }) => locals);
+  const all = errorFree.map((each) => printedFor(each, request));
   const wanted = new Map([
-    ...errorFree.flatMap(({ path, locals }) => filesToGenerate(path, locals)),
-    ...roleModulesOf(roles),
+    ...all.flatMap(({ scripts }) => scripts),
+    ...all.flatMap(({ roleModules }) => roleModules),
   ]);
-  const leaks = leaksIn(roles, wanted, named);
+  const leaks = leaksIn(
+    errorFree.flatMap(({ locals }) => locals),
+    new Map([...wanted].map(([path, { text }]) => [path, text])),
+    (path) => relative(request.cwd, path),
+  );
   if (leaks.errors.length === 0) {
-    const warnings = [...warningsIn(choreographies, named), ...leaks.warnings];
+    const warnings = [...new Set(all.flatMap((each) => each.warnings)), ...leaks.warnings];
     return { compiled, errorFree, wanted, warnings };
   }
   const withLeaks = (each: Compiled): Compiled => {
@@ -427,6 +479,17 @@ export function filesToGenerate(
   ];
 }
 
+function updateOutput(
+  file: string,
+  output: Output,
+  { cwd, check }: GenerationRequest,
+): GenerateOutcome {
+  if (output.isOnDisk) return { path: relative(cwd, file), status: "current" };
+  const outcome = workOn(output.source, () => updateFile(file, output.text, cwd, check));
+  output.isOnDisk = !check;
+  return outcome;
+}
+
 function updateFile(file: string, text: string, cwd: string, check: boolean): GenerateOutcome {
   const path = relative(cwd, file);
   return onDisk(path, () => {
@@ -442,9 +505,18 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
   });
 }
 
-/** Returns the paths of the existing generated files that came from `source`. */
-function generatedFrom(source: string): readonly string[] {
-  return generatedIn(dirname(source)).flatMap((each) => (each.source === source ? each.path : []));
+/** Returns the unwanted generated files of `sources`, and those in `folders` whose source is gone. */
+function strayFiles(
+  sources: ReadonlySet<string>,
+  folders: ReadonlySet<string>,
+  wanted: ReadonlyMap<string, unknown>,
+): readonly string[] {
+  return [...new Set([...[...sources].map(dirname), ...folders])]
+    .flatMap((folder) => generatedAmong(folder, (path) => !wanted.has(path)))
+    .filter(
+      ({ source }) => sources.has(source) || (folders.has(dirname(source)) && !existsSync(source)),
+    )
+    .map(({ path }) => path);
 }
 
 function removeStray(file: string, cwd: string, check: boolean): GenerateOutcome {

@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { asInput } from "./files/inputs.ts";
 import { isBuiltIn } from "./reach/resolve.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { generatedFolder } from "./read/source.ts";
@@ -41,7 +42,7 @@ export function roleModulesOf(locals: readonly Role[]): ReadonlyMap<string, stri
   const groups = groupsNeedingRoleModules(locals);
   const called = groups
     .flatMap(calleesNeedingRoleModules)
-    .filter((roles) => !roles.flatMap(pathsOf).every(existsSync));
+    .filter((roles) => !roles.flatMap(pathsOf).every((path) => asInput(path, existsSync)));
   return new Map([...called.flatMap(filesOf), ...groups.flatMap(filesOf)]);
 }
 

@@ -21,6 +21,7 @@ import { actionsOnlyOf, rolesWithin, sourceFileOf } from "../write/role-code.ts"
 import type { Role } from "../write/role-code.ts";
 import { roleProtocolPath, groupsNeedingRoleModules } from "../role-modules.ts";
 import { isCode } from "../read/option-text.ts";
+import { SourceMemo } from "../files/source-cache.ts";
 import { readText } from "../files/text-file.ts";
 
 /** An import that leads from a role's protocol to a file with other roles' code. */
@@ -64,13 +65,11 @@ export function leaksIn(
   generated: ReadonlyMap<string, string>,
   shortPath: (path: string) => string,
 ): Leaks {
-  const imports = new ImportGraph(generated);
-  const isUsed = ({ role }: Leak): boolean => imports.isImported(roleProtocolPath(role));
+  const project = new ImportGraph(generated);
+  const isUsed = ({ role }: Leak): boolean => project.isImported(roleProtocolPath(role));
   const isError = (leak: Leak): boolean => leak.hasAction && isUsed(leak);
   const leaks = groupsNeedingRoleModules(locals).flatMap((roles) => {
-    const found = roles
-      .filter((role) => generated.has(roleProtocolPath(role)))
-      .flatMap((role) => leaksOf(role, roles, imports))
+    const found = possibleLeaks(roles, generated)
       .filter((leak) => leak.isSerious || isUsed(leak))
       .filter(({ role: { choreography } }) => !isFrozen(choreography.file))
       .filter(({ role }) => !headerAllows(role.choreography, "AURA1812"));
@@ -87,6 +86,24 @@ export function leaksIn(
       .map((leak) => ({ choreography: leak.role.choreography, problem: problemOf(leak) })),
     warnings: leaks.filter((leak) => !isError(leak)).map((leak) => messageOf(problemOf(leak))),
   };
+}
+
+const knownLeaks = new SourceMemo<readonly Leak[]>();
+
+/** Returns the leaks among one choreography's `roles`, whether or not the project imports their modules. */
+function possibleLeaks(
+  roles: readonly Role[],
+  generated: ReadonlyMap<string, string>,
+): readonly Leak[] {
+  const choreography = roles[0]?.choreography;
+  if (choreography === undefined) return [];
+  const find = (): readonly Leak[] => {
+    const imports = new ImportGraph(generated);
+    return roles
+      .filter((role) => generated.has(roleProtocolPath(role)))
+      .flatMap((role) => leaksOf(role, roles, imports));
+  };
+  return knownLeaks.of(sourceFileOf(choreography), find, choreography);
 }
 
 function describe(
@@ -270,8 +287,12 @@ class ImportGraph {
 
 /** Finds a source file's imports of single-role protocol modules, by a text search. */
 function roleImportsOf(path: string): readonly (readonly [from: string, specifier: string])[] {
-  const specifiers = textOf(path).matchAll(/["']([^"'\n]*\.[\w-]+\.protocol(?:\.[jt]s)?)["']/g);
-  return [...specifiers].map(([, specifier = ""]) => [path, specifier]);
+  return roleSpecifiersIn(textOf(path)).map((specifier) => [path, specifier]);
+}
+
+export function roleSpecifiersIn(text: string): readonly string[] {
+  const specifiers = text.matchAll(/["']([^"'\n]*\.[\w-]+\.protocol(?:\.[jt]s)?)["']/g);
+  return [...specifiers].map(([, specifier = ""]) => specifier);
 }
 
 function textOf(path: string): string {

@@ -20,6 +20,7 @@ import { meaningOf } from "../read/reach.ts";
 import { expressionOf, generatedFolder, identifiersIn } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
 import { sourceOf } from "../read/option-text.ts";
+import { compilerHost } from "../files/compiler-host.ts";
 import { scriptFile } from "../files/script-names.ts";
 import { digestOf } from "./digest.ts";
 import { hashOf, structureOf } from "./structure.ts";
@@ -156,7 +157,8 @@ function digestsInExistingScript({
 }: SourceChoreography): Digests & { readonly complete: Digests | undefined } {
   const roles = Object.keys(global.roles);
   const name = `${scriptFile(global.name, roles[0] ?? "", roles)}.ts`;
-  const script = ts.sys.readFile(posix.join(posix.dirname(file), generatedFolder, name)) ?? "";
+  const script =
+    compilerHost.readFile(posix.join(posix.dirname(file), generatedFolder, name)) ?? "";
   const [, digest, legacy] = new RegExp(`${rememberedMark} (\\w{64}) (\\w{64})`).exec(script) ?? [];
   return {
     complete: digest === undefined ? undefined : { digest, legacy },

@@ -11,6 +11,7 @@ import type { ProjectFiles } from "../project/project-files.ts";
 import { bundlerErrors } from "../check/imports.ts";
 import { digestOf } from "../digest/digest.ts";
 import { Inputs, asInput } from "../files/inputs.ts";
+import { SourceCache, SourceMemo } from "../files/source-cache.ts";
 import { graphOf } from "../reach/graph.ts";
 import { explainedFileError } from "../files/text-file.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -68,8 +69,10 @@ export class LiveScripts {
     facts: [],
     outside: [],
   };
+  readonly #cache = new SourceCache();
+  readonly #modules = new SourceMemo<readonly unknown[]>();
   readonly #legacyDigests = new Map<string, string>();
-  /** The paths of the choreographies and sources at the last generation, joined for comparison. */
+  /** The choreographies, sources and imports of role modules at the last generation, joined for comparison. */
   #listing: string | undefined;
 
   /** @param outputs the files and folders that the bundler writes */
@@ -173,7 +176,8 @@ export class LiveScripts {
     const paths =
       this.#options.files?.map((file) => resolve(this.root, file)) ?? this.#findChoreographyFiles();
     for (const path of paths) asInput(path, existsSync);
-    const listing = [...paths, "", ...this.sources].join("\n");
+    const roleImports = this.sources.flatMap((path) => this.#index.factsOf(path).roleImports);
+    const listing = [...paths, "", ...this.sources, "", ...roleImports].join("\n");
     // The search reads the generated files, among which a checkout can leave a stray one.
     const isListed =
       listing === this.#listing && inputs.files.every((path) => this.#inputs.has(path));
@@ -217,11 +221,12 @@ export class LiveScripts {
     const folders = [
       ...new Set([...(isNamed ? [] : this.#foldersUnderRoot()), ...paths.map(dirname)]),
     ];
-    const legacyDigests = this.#legacyDigests;
-    this.#generation = generateAll({ paths, folders, isNamed, cwd, check: false, legacyDigests });
+    const memory = { legacyDigests: this.#legacyDigests, cache: this.#cache };
+    this.#generation = generateAll({ paths, folders, isNamed, cwd, check: false, ...memory });
     this.failures = this.#generation.problems.map((problem) => this.#failureOf(problem));
     // Reading the imported modules makes them inputs, also those that only a check depends on.
-    for (const source of this.#generation.sources) graphOf(source).modules();
+    for (const source of this.#generation.sources)
+      this.#modules.of(source, () => graphOf(source).modules());
   }
 
   #failureOf(problem: SourceProblem): Failure {

@@ -3,6 +3,7 @@
  * after it has changed.
  */
 import { dirname, resolve } from "node:path";
+import { roleSpecifiersIn } from "../check/leaks.ts";
 import { declaresChoreography } from "../project/search.ts";
 import { Inputs, fileFingerprint } from "../files/inputs.ts";
 import { readText } from "../files/text-file.ts";
@@ -21,6 +22,8 @@ export interface SourceFacts {
    * The folders of the choreographies whose generated modules this file imports by a relative path.
    */
   readonly importsFrom: readonly string[];
+  /** Its imports of single-role protocol modules, which make a leak into those an error. */
+  readonly roleImports: readonly string[];
 }
 
 export class SourceIndex {
@@ -41,6 +44,7 @@ export class SourceIndex {
       inputs,
       declaresChoreography: inputs.record(() => declaresChoreography(path, text)),
       mayHost: isJsOrTs && /\b(?:serve|connect)\b/.test(text),
+      roleImports: roleSpecifiersIn(text),
       importsFrom: [...imports].map(([, folder = ""]) => resolve(dirname(path), folder)),
     };
     this.#known.set(path, facts);

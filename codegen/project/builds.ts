@@ -1,6 +1,7 @@
 /** Reads the tsconfig files that determine how `tsc` builds the user's project. */
 import { posix, sep } from "node:path";
 import type { ts } from "ts-morph";
+import { noteListing } from "../files/inputs.ts";
 import { entriesOf } from "./generated-files.ts";
 import { Configs, nearestConfig, readConfig } from "../reach/tsconfig.ts";
 
@@ -9,6 +10,7 @@ import { Configs, nearestConfig, readConfig } from "../reach/tsconfig.ts";
  * `tsconfig.build.json`.
  */
 export function optionsIn(folder: string): readonly ts.CompilerOptions[] {
+  noteListing(folder, "tsconfig");
   return entriesOf(folder)
     .filter(({ name }) => /^tsconfig\b.*\.json$/.test(name))
     .map(({ name }) => readConfig(posix.join(folder, name)).options);

@@ -6,7 +6,10 @@ import { isError } from "../../dsl/support/built-ins.ts";
 import { instanceNames } from "./instance-search.ts";
 import { generatedFolder } from "../read/source.ts";
 import { readListedSource, readSource } from "../files/text-file.ts";
+import { FileMemo } from "../files/inputs.ts";
 import { generatedMark, sourceLine } from "../files/generated-mark.ts";
+
+const namedSources = new FileMemo((path) => sourceLine.exec(readListedSource(path))?.[1]);
 
 /** A generated file, and the source that it names. */
 interface Generated {
@@ -18,12 +21,20 @@ interface Generated {
  * Returns the generated TypeScript files of the sources in `folder`, without their compiled output.
  */
 export function generatedIn(folder: string): readonly Generated[] {
+  return generatedAmong(folder, () => true);
+}
+
+/** Like {@link generatedIn}, but reads only the files whose path is selected. */
+export function generatedAmong(
+  folder: string,
+  isSelected: (path: string) => boolean,
+): readonly Generated[] {
   const scripts = join(folder, generatedFolder);
   return filesIn(scripts)
     .filter(isTypeScript)
     .flatMap((name) => {
       const path = join(scripts, name);
-      const source = sourceLine.exec(readListedSource(path))?.[1];
+      const source = isSelected(path) ? namedSources.of(path) : undefined;
       return source === undefined ? [] : [{ path, source: join(folder, basename(source)) }];
     });
 }
@@ -51,8 +62,9 @@ export function sourcesIn(folder: string): readonly string[] {
  * those files still declare them.
  */
 export function protocolsOfOthers(folder: string, sources: readonly string[]): readonly string[] {
-  return generatedIn(folder).flatMap(({ path, source }) => {
-    if (!path.endsWith(".protocol.ts") || !existsSync(source)) return [];
+  const protocols = generatedAmong(folder, (path) => path.endsWith(".protocol.ts"));
+  return protocols.flatMap(({ path, source }) => {
+    if (sources.includes(source) || !existsSync(source)) return [];
     // Compare real paths, since two spellings can name one file on a case-insensitive file system.
     if (sources.some((each) => realpathSync.native(each) === realpathSync.native(source)))
       return [];
@@ -71,11 +83,6 @@ export function protocolsOfOthers(folder: string, sources: readonly string[]): r
 export function isHandWritten(path: string): boolean {
   const text = existsSync(path) ? readSource(path).trim() : "";
   return text !== "" && !text.includes(generatedMark);
-}
-
-/** The generated files whose source has been renamed or deleted. */
-export function orphansIn(folder: string): readonly string[] {
-  return generatedIn(folder).flatMap(({ path, source }) => (existsSync(source) ? [] : path));
 }
 
 function filesIn(folder: string): readonly string[] {

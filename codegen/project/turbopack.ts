@@ -7,6 +7,7 @@ import { ts } from "ts-morph";
 import * as v from "valibot";
 import { emits, optionsIn } from "./builds.ts";
 import { compilerHost } from "../files/compiler-host.ts";
+import { noteListing } from "../files/inputs.ts";
 import { entriesOf } from "./generated-files.ts";
 import { packageFolder } from "./project-files.ts";
 import { nearestConfig, readConfig } from "../reach/tsconfig.ts";
@@ -56,6 +57,7 @@ function omitsExtensions(path: string): boolean {
  * modules there need their extensions.
  */
 function hasNodeConfig(folder: string): boolean {
+  noteListing(folder, "");
   const subfolders = entriesOf(folder).filter((entry) => entry.isDirectory());
   return [folder, ...subfolders.map(({ name }) => `${folder}/${name}`)]
     .flatMap(optionsIn)

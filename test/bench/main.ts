@@ -29,6 +29,7 @@ import { checkTypeBudgets } from "./type-budgets.ts";
 import { benchTypes } from "./types.ts";
 import { benchServe } from "./serve.ts";
 import { benchCommits, benchStores } from "./serve-stores.ts";
+import { benchWatch } from "./watch.ts";
 import { benchWorkflow } from "./workflow/index.ts";
 
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
@@ -58,6 +59,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   strategies: benchStrategies,
   stream: benchStream,
   types: benchTypes,
+  watch: benchWatch,
   workflow: benchWorkflow,
 };
 
