@@ -164,6 +164,22 @@ describe("a copy", () => {
     expect(scripts.failures).toEqual([]);
   });
 
+  it("gives an instance of its fragment the digest that a link gives", () => {
+    const files = {
+      ...pnpm,
+      "rules/index.js": `import { choreography, one } from "aura-choreography/dsl";
+import { integer } from "aura-choreography/runtime/schema";
+import { MAX } from "./limits.js";
+export const bidding = (name, { within }) =>
+  choreography(name, { roles: { a: one, b: one }, session: "Bid", within })
+    .broadcast("Bid", { by: "a", schema: integer({ max: MAX }) })
+    .returns("Bid");`,
+      "app/src/bid.ts": `import { bidding } from "rules";
+export const bid = bidding("bid", { within: "1m" });`,
+    };
+    expect(digestOf(copied({ ...layout, files }))).toBe(digestOf(linked({ files })));
+  });
+
   it("is frozen, in folders that git does not ignore", () => {
     const project = copied(layout);
     project.write("node_modules/valibot/index.js", "");
