@@ -122,7 +122,7 @@ function passedFiles(
   clientsBeside: (role: Role) => readonly Role[],
 ): readonly ServedFile[] {
   const ofClients = calls.filter(({ host }) => host === "connect");
-  const passedByClients = ofClients.flatMap(({ passed }) => [...passed.values()].flat());
+  const passedByClients = new Set(ofClients.flatMap(({ passed }) => [...passed.values()].flat()));
   return calls
     .filter(({ host }) => host === "serve")
     .flatMap(({ protocol, roles, passed }) => {
@@ -132,7 +132,7 @@ function passedFiles(
         .filter(([role]) => !clients.some((client) => client.role === role))
         .flatMap(([role, functions]) =>
           functions
-            .filter((each) => !passedByClients.includes(each) && !isShared(each))
+            .filter((each) => !passedByClients.has(each) && !isShared(each))
             .map((each) => ({ role, protocol, path: fileOf(each) })),
         );
     });

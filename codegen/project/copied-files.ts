@@ -34,6 +34,7 @@ function textOf(path: string): string | undefined {
 }
 
 function codeFieldsOf(path: string): string {
-  const manifest: object = ts.readConfigFile(path, compilerHost.readFile).config ?? {};
+  const manifest: unknown = ts.readConfigFile(path, compilerHost.readFile).config;
+  if (typeof manifest !== "object" || manifest === null) return "";
   return JSON.stringify(codeFields.map((field): unknown => Reflect.get(manifest, field)));
 }

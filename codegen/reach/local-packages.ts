@@ -132,7 +132,7 @@ function readManifest(folder: string): Manifest | undefined {
   const text = compilerHost.readFile(posix.join(folder, "package.json"));
   const pnpm = compilerHost.readFile(posix.join(folder, "pnpm-workspace.yaml"));
   if (text === undefined && pnpm === undefined) return undefined;
-  const { config } = ts.parseConfigFileTextToJson("package.json", text ?? "{}");
+  const config: unknown = ts.parseConfigFileTextToJson("package.json", text ?? "{}").config;
   const parsed = v.safeParse(manifestShape, config);
   if (!parsed.success) return undefined;
   const { name, version, workspaces, ...lists } = parsed.output;

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { addReceipt } from "../../cli/commands/receipt.ts";
 import { runCommand } from "../../codegen/command.ts";
+import { makeReceipt } from "../../runtime/index.ts";
 import { openLedger } from "../../runtime/node.ts";
 import { historyOf } from "../../runtime/receipt/history.ts";
 import { receiptOf } from "../../runtime/receipt/receipt.ts";
@@ -70,7 +71,7 @@ it("exits with 1 for a receipt with a device that anybody could have made up", a
 });
 
 it("accepts that receipt with the device's key, and with no other", async () => {
-  const own = JSON.parse(readFileSync(join(cwd, "paid.json"), "utf8"));
+  const own = makeReceipt(scene.ledger, session);
   const checked = await aura(
     "--check",
     "unvoted.json",

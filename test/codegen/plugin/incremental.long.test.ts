@@ -122,7 +122,7 @@ it("has the files, errors and warnings of a full run after each edit", () => {
     const state = stateOf(watched, watcher);
     expect(state, JSON.stringify(edit)).toEqual(stateOf(regenerated, full));
     expect(state.failures, JSON.stringify(edit)).toEqual(
-      errors.map((text) => expect.stringContaining(text)),
+      errors.map((text): unknown => expect.stringContaining(text)),
     );
   }
 });

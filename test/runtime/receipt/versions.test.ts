@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { checkReceipt, toHex, upgradeReceipt } from "../../../runtime/index.ts";
+import type { Receipt } from "../../../runtime/index.ts";
 import { version1Wording } from "../../../runtime/receipt/wording.ts";
 import { eventInWords, valueInWords } from "../../../runtime/receipt/words.ts";
 import { eventOf } from "../ledger/fixtures.ts";
@@ -10,7 +11,8 @@ import { encode } from "../../../runtime/value/cbor.ts";
 
 const path = new URL("../../compat/fixtures/receipt-version-1-wording.json", import.meta.url);
 const text = readFileSync(path, "utf8");
-const known = { keys: keysIn(JSON.parse(text)) };
+const stored = JSON.parse(text) as Receipt;
+const known = { keys: keysIn(stored) };
 
 it("verifies a receipt of version 1, and returns it unchanged", () => {
   expect(checkReceipt(text, known)).toEqual(JSON.parse(text));
@@ -50,10 +52,7 @@ it.each([
 });
 
 const later = toHex(encode({ version: 9 }));
-const withProof = (proof: object): object => {
-  const receipt = JSON.parse(text);
-  return { ...receipt, proof: { ...receipt.proof, ...proof } };
-};
+const withProof = (proof: object): object => ({ ...stored, proof: { ...stored.proof, ...proof } });
 
 it.each([
   ["version", { ...JSON.parse(text), version: 3 }],
