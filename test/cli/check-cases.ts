@@ -17,8 +17,10 @@ export interface FileCase {
 const twice =
   rightSource + rightSource.slice(rightSource.indexOf("export")).replace("poll =", "b =");
 
+const openHeader = `${rightSource.slice(0, rightSource.indexOf("})"))}sealed: false })\n`;
+
 /** The voters hear of the end alone. */
-const untold = `${rightSource.slice(0, rightSource.indexOf("  .broadcast"))}
+const untold = `${openHeader}
   .rec("Loop", { atMost: 3 }, (turn) =>
     turn.choice("More | Done", {
       by: "chair",
@@ -38,7 +40,7 @@ const untold = `${rightSource.slice(0, rightSource.indexOf("  .broadcast"))}
 /** What the next turn reads was said to the clerk alone, or differs between devices. */
 const reading = (from: string, by: string) =>
   `import { type } from "aura-choreography/dsl";
-${rightSource.slice(0, rightSource.indexOf("  .broadcast"))}
+${openHeader}
   .rec("Loop", { atMost: 3, last: type<{ ${from}: object }>() }, (turn) => turn
     .send("Tell", { by: "chair", to: "clerk", event: Ask, payload: ask, within: 5 })
     .collect("Answer", { by: "voter", event: Answer, payload: reply, atLeast: 2, within: 5 })
@@ -61,7 +63,7 @@ ${rightSource.slice(0, rightSource.indexOf("  .broadcast"))}
     .replace("chair: one", "chair: one, clerk: one");
 
 /** The voters may have heard "Tell" in an earlier turn than the last. */
-const blurred = `${rightSource.slice(0, rightSource.indexOf("  .broadcast"))}
+const blurred = `${openHeader}
   .rec("Loop", { atMost: 3 }, (turn) => turn
     .choice("Tell | Done", { by: "chair", decide: count, branches: {
       Tell: (b) => b.broadcast("Tell", { by: "chair", event: Ask, payload: ask, within: 5 })

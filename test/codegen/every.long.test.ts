@@ -48,11 +48,20 @@ describe("reading", () => {
       callee: { name: "op-locking", roles: { member: "many" }, result: "Bid", steps: [bidding] },
       roles: { member: "member" },
       params: "parts.lockParams",
+      isReadable: true,
     };
     expect(global).not.toHaveProperty("result");
     const [within, epochs] = [5, "({ params }) => Math.min(params.rounds, parts.longest)"];
     expect(global.steps.filter(({ verb }) => verb !== "choice").map(plain)).toEqual([
-      { verb: "broadcast", label: "Ask", by: "agent", event: "Ask", payload: "parts.ask", within },
+      {
+        verb: "broadcast",
+        label: "Ask",
+        by: "agent",
+        event: "Ask",
+        payload: "parts.ask",
+        within,
+        isReadable: true,
+      },
       {
         verb: "send",
         label: "Hint",
@@ -84,6 +93,7 @@ describe("reading", () => {
         atLeast: 2,
         within,
         accept: "parts.plausible",
+        isReadable: true,
       },
       { verb: "local", label: "Count", at: "everyone", action: "parts.count", combines: "Answer" },
       { verb: "wait", label: "Nap", at: "agent", epochs },
@@ -97,6 +107,7 @@ describe("reading", () => {
         roles: lock.roles,
         params: "() => ({})",
         onAbort: "absent",
+        isReadable: true,
       },
     ]);
   });

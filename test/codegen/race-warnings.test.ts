@@ -18,7 +18,7 @@ export const night = choreography("night", { roles: { a: one }, session: "Sleep"
   .wait("Sleep", { at: "a", until: ({ params }) => params.end }).returns("nothing");
 export const note = choreography("note", { roles: { a: one, z: one }, session: "Note", within: "1m" })
   .broadcast("Note", { by: "a", schema: z.int() }).returns("nothing");
-export const p = choreography("p", { roles: { a: one, b: one, c: one }, session: "${session}", params: z.object({ long: z.int(), short: z.int(), end: z.date() }), within: ${within} })
+export const p = choreography("p", { roles: { a: one, b: one, c: one }, sealed: false, session: "${session}", params: z.object({ long: z.int(), short: z.int(), end: z.date() }), within: ${within} })
 ${steps}.returns("nothing");`,
   );
   const { warnings = [], refused } = generate({ files: ["p.ts"], cwd: bench.folder });

@@ -114,7 +114,7 @@ export const poll = choreography("poll", {
   roles: { chair: one, voter: many },
   session: "Ask . Answer* . Count",
   params: type<object>(),
-  abort: AbortPoll, sealed: false,
+  abort: AbortPoll,
 })
   .broadcast("Ask", { by: "chair", event: Ask, payload: ask, within: 5 })
   .collect("Answer", { by: "voter", event: Answer, payload: reply, atLeast: 2, within: 5 })

@@ -38,7 +38,7 @@ const order = '.send("Order", { by: "buyer", to: "shop", schema: note })';
 const bill = (label: string, more = ", within: 50") =>
   `.send("${label}", { by: "shop", to: "bank", schema: note${more} })`;
 const declare = (name: string, roles: string[], session: string, code: string) =>
-  `export const ${name} = choreography("${name}", { roles: { ${roles.map((role) => `${role}: one`).join()} }, session: "${session}", within: 100 })${code};`;
+  `export const ${name} = choreography("${name}", { roles: { ${roles.map((role) => `${role}: one`).join()} }, session: "${session}", within: 100, sealed: false })${code};`;
 const call = (role: string) =>
   `.call("Part", { choreography: part, roles: { shop: "shop", ${role}: "${role}" }, params: () => ({}) })`;
 

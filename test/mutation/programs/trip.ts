@@ -12,7 +12,6 @@ export const trip = choreography("trip", {
       . Audit{chair: clerk, member: member}?`,
   params: type<object>(),
   abort: AbortTrip,
-  sealed: false,
 })
   .broadcast("Ask", {
     by: "agent",
@@ -23,6 +22,7 @@ export const trip = choreography("trip", {
   .acquire("Lock", {
     lock: "trip",
     choreography: locking,
+    sealed: false,
     roles: { chair: "agent", member: "member" },
     params: ({ Ask }) => ({ place: Ask.place }),
   })
@@ -59,11 +59,13 @@ export const trip = choreography("trip", {
   .release("Unlock", {
     lock: "trip",
     choreography: locking,
+    sealed: false,
     roles: { chair: "agent", member: "member" },
     params: ({ Ask }) => ({ place: Ask.place }),
   })
   .call("Audit", {
     choreography: locking,
+    sealed: false,
     roles: { chair: "clerk", member: "member" },
     params: ({ Count }) => ({ place: String(Count) }),
     onAbort: "absent",
