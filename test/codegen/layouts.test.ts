@@ -112,7 +112,7 @@ describe.each(Object.entries(copies))("with %s", (_, layout) => {
       const project = copied(layout);
       const before = digestOf(project);
       project.write(file, limit(7));
-      expect(() => project.generate()).toThrow(
+      expect(project.generate().join()).toMatch(
         /differs from its original .*install again.*AURA1809/s,
       );
       install(project, layout);
@@ -138,7 +138,7 @@ describe("a copy", () => {
       "rules/package.json",
       project.read("rules/package.json").replace("index", "limits"),
     );
-    expect(() => project.generate()).toThrow(/package\.json differs from its original/);
+    expect(project.generate().join()).toMatch(/package\.json differs from its original/);
   });
 
   it("is refused if it was made from a stale build", () => {
@@ -149,7 +149,7 @@ describe("a copy", () => {
     });
     project.age("rules/dist/index.js");
     install(project, layout);
-    expect(() => project.generate()).toThrow(/rules\/dist\/index\.js is older than its source/);
+    expect(project.generate().join()).toMatch(/rules\/dist\/index\.js is older than its source/);
   });
 
   it("is compared with its original by a watcher", () => {

@@ -1,4 +1,4 @@
-import { createLogger, createServer } from "vite";
+import { createServer } from "vite";
 import { describe, expect, it, onTestFinished } from "vitest";
 import aura from "../../../codegen/plugin/vite.ts";
 import { browserTest, openBrowser } from "../../browser.ts";
@@ -6,11 +6,10 @@ import type { Workbench } from "../workbench.ts";
 import { deal, schemas, server, shop, stepLine } from "./shop.ts";
 
 async function viteDev({ folder }: Workbench, alias: Record<string, string> = {}) {
-  const warnings: string[] = [];
   const dev = await createServer({
     root: folder,
     configFile: false,
-    customLogger: { ...createLogger("silent"), warn: (text) => void warnings.push(text) },
+    logLevel: "silent",
     server: { host: "127.0.0.1", port: 0 },
     resolve: { alias },
     optimizeDeps: { noDiscovery: true },
@@ -18,7 +17,7 @@ async function viteDev({ folder }: Workbench, alias: Record<string, string> = {}
   });
   onTestFinished(() => dev.close());
   await dev.listen();
-  return { dev, warnings, url: dev.resolvedUrls?.local[0] ?? "" };
+  return { dev, url: dev.resolvedUrls?.local[0] ?? "" };
 }
 
 describe("vite dev", () => {
@@ -50,14 +49,15 @@ describe("vite dev", () => {
     await expectPage("21s");
   });
 
-  it("warns of an alias that takes a schema from other code than the digest", async () => {
+  it("refuses an alias that takes a schema from other code than the digest", async () => {
     const project = shop({
       "src/terms.ts": deal().replace("./schemas.ts", "rules"),
       "node_modules/rules/index.js": schemas(),
     });
-    const { dev, warnings } = await viteDev(project, { rules: `${project.folder}/src/schemas.ts` });
-    await dev.transformRequest("/src/generated/deal.protocol.ts");
-    expect(warnings).toEqual([expect.stringContaining("in the bundler it is src/schemas.ts")]);
+    const { dev } = await viteDev(project, { rules: `${project.folder}/src/schemas.ts` });
+    await expect(dev.transformRequest("/src/generated/deal.protocol.ts")).rejects.toMatchObject({
+      message: expect.stringContaining("in the bundler it is src/schemas.ts"),
+    });
   });
 
   it("follows changes after a restart", async () => {

@@ -72,7 +72,9 @@ describe("a bundler that takes a package from", () => {
       scripts.misresolved(async (specifier) =>
         specifier === "rules" ? join(project.folder, bundled) : undefined,
       );
-    expect(await failures()).toMatchObject([{ message: expect.stringContaining("but in the bundler it is") }]);
+    expect(await failures()).toMatchObject([
+      { message: expect.stringContaining("but in the bundler it is") },
+    ]);
     project.write("app/src/bid.ts", bid.replace("roles:", "/* @allow AURA1809 */ $&"));
     scripts.refresh();
     expect(await failures()).toEqual([]);
@@ -92,7 +94,9 @@ describe("a bundler that takes a package from", () => {
     project.age("rules/dist/limits.js");
     const scripts = new LiveScripts(project.folder);
     scripts.refresh();
-    expect(scripts.failures).toMatchObject([{ message: expect.stringContaining("is older than its source") }]);
+    expect(scripts.failures).toMatchObject([
+      { message: expect.stringContaining("is older than its source") },
+    ]);
     const source = join(project.folder, "rules/src/index.ts");
     expect(
       await scripts.misresolved(async (specifier) => (specifier === "rules" ? source : undefined)),

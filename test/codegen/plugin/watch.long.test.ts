@@ -94,32 +94,33 @@ describe.each(bundlers)("$name in watch mode", (bundler) => {
       "src/page.ts": "document.title = 'shop';",
     });
     const builds = await bundler.watch(project);
-    const warnings = () => builds.at(-1)?.warnings.join();
-    await expect.poll(warnings).toBe("");
+    const errors = () => builds.at(-1)?.errors;
+    await expect.poll(errors).toBe("");
     project.remove("rules/dist");
-    await expect.poll(warnings).toContain("does not resolve");
+    await expect.poll(errors).toContain("does not resolve");
     project.write("rules/dist/schemas.js", schemas("pence"));
-    await expect.poll(warnings).toBe("");
+    await expect.poll(errors).toBe("");
     expect((await project.aura("generate", "--check")).code).toBe(0);
   });
 });
 
 describe.each(bundlers)("$name", (bundler) => {
-  it("warns of an alias that the tsconfig lacks, until it has it", async () => {
+  it("refuses an alias that the tsconfig lacks, until it has it", async () => {
     const paths = (file: string) =>
-      JSON.stringify({ compilerOptions: { paths: { rules: [file] } } });
+      JSON.stringify({
+        compilerOptions: { allowImportingTsExtensions: true, paths: { rules: [file] } },
+      });
     const project = shop({
       "src/terms.ts": deal().replace("./schemas.ts", "rules"),
       "src/other.ts": schemas("pence"),
       "node_modules/rules/index.js": schemas(),
     });
     const alias = { rules: join(project.folder, "src/other.ts") };
-    const warnings = async () =>
-      (await bundler.build(project, { alias })).warnings.filter((each) => each.includes("AURA"));
-    expect(await warnings()).toEqual([
-      expect.stringContaining("from an installed package, but in the bundler it is src/other.ts"),
-    ]);
+    const errors = async () => (await bundler.build(project, { alias })).errors;
+    expect(await errors()).toContain(
+      "from an installed package, but in the bundler it is src/other.ts",
+    );
     project.write("tsconfig.json", paths("./src/other.ts"));
-    expect(await warnings()).toEqual([]);
+    expect(await errors()).toBe("");
   });
 });
