@@ -328,37 +328,41 @@ export interface CallVerb<
     // The label's type reports the first mistake among these: `inputs` lists a role outside the
     // call; the session type has `A*` but the call has no `each`; a required option is missing.
     // `CallLabel` then checks the locks, the private inputs and the label itself.
-    label: [Exclude<Fed, M[keyof M]>] extends [never]
-      ? [Each] extends [never]
-        ? Rest["form"] extends "star" | "star?"
-          ? `'${Rest["label"]}*' is a step of every member of a family: add each with the family's name, atLeast and within`
-          : CalleeOption | Rest["orAbort"] extends Given
-            ? CallLabel<
-                H,
-                Rest["called"],
-                Open,
-                Declared,
-                G,
-                L,
-                ReadFault<H, G, M, Given, Each>,
-                Exclude<M[keyof M], Fed>
-              >
-            : Lacking<"call">
-        : CalleeOption | "atLeast" | "within" | Rest["option"] extends Given
-          ? CallLabel<
-              H,
-              Rest["star"],
-              Open,
-              Declared,
-              G,
-              L,
-              ReadFault<H, G, M, Given, Each>,
-              Exclude<M[keyof M], Fed>
-            >
-          : "an option is missing: give a call with each its choreography, roles, params, atLeast and within, and onTimeout to a step with '?'"
-      : Inputs extends number | string | boolean
-        ? "inputs is an object with a function for each role: write inputs: { role: (context) => value }"
-        : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`,
+    label: [L] extends [never]
+      ? L
+      : NoInfer<
+          [Exclude<Fed, M[keyof M]>] extends [never]
+            ? [Each] extends [never]
+              ? Rest["form"] extends "star" | "star?"
+                ? `'${Rest["label"]}*' is a step of every member of a family: add each with the family's name, atLeast and within`
+                : CalleeOption | Rest["orAbort"] extends Given
+                  ? CallLabel<
+                      H,
+                      Rest["called"],
+                      Open,
+                      Declared,
+                      G,
+                      L,
+                      ReadFault<H, G, M, Given, Each>,
+                      Exclude<M[keyof M], Fed>
+                    >
+                  : Lacking<"call">
+              : CalleeOption | "atLeast" | "within" | Rest["option"] extends Given
+                ? CallLabel<
+                    H,
+                    Rest["star"],
+                    Open,
+                    Declared,
+                    G,
+                    L,
+                    ReadFault<H, G, M, Given, Each>,
+                    Exclude<M[keyof M], Fed>
+                  >
+                : "an option is missing: give a call with each its choreography, roles, params, atLeast and within, and onTimeout to a step with '?'"
+            : Inputs extends number | string | boolean
+              ? "inputs is an object with a function for each role: write inputs: { role: (context) => value }"
+              : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`
+        >,
     options: OptionsOf<"call", CalleeOption | CallOption | "sealed", Given> &
       CallOptions<
         G,
@@ -454,9 +458,13 @@ export interface AcquireVerb<
     const Given extends string,
     const L = Rest["label"],
   >(
-    label: CalleeOption | "lock" extends Given
-      ? CallLabel<H, Rest["step"], Open, Declared, G, L, ReadFault<H, G, M, Given>>
-      : Lacking<"acquire">,
+    label: [L] extends [never]
+      ? L
+      : NoInfer<
+          CalleeOption | "lock" extends Given
+            ? CallLabel<H, Rest["step"], Open, Declared, G, L, ReadFault<H, G, M, Given>>
+            : Lacking<"acquire">
+        >,
     options: OptionsOf<"acquire", CalleeOption | "lock" | "sealed", Given> &
       LockOptions<
         LockToAcquire<Open, Declared, Lock>,
@@ -532,9 +540,13 @@ export interface ReleaseVerb<
     const Given extends string,
     const L = Rest["label"],
   >(
-    label: CalleeOption | "lock" extends Given
-      ? CallLabel<H, Rest["step"], Open, Declared, G, L, ReadFault<H, G, M, Given>>
-      : Lacking<"release">,
+    label: [L] extends [never]
+      ? L
+      : NoInfer<
+          CalleeOption | "lock" extends Given
+            ? CallLabel<H, Rest["step"], Open, Declared, G, L, ReadFault<H, G, M, Given>>
+            : Lacking<"release">
+        >,
     options: OptionsOf<"release", CalleeOption | "lock" | "sealed", Given> &
       LockOptions<
         LockToRelease<Open, Lock>,

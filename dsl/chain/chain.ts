@@ -31,6 +31,11 @@
  * fit. After a wrong label, a verb returns `Halted`, which accepts anything. If only the step's `*`
  * or `?` is wrong, the chain continues as written, so that later steps, the generated scripts and
  * the application keep their types and report no further errors.
+ *
+ * A label's type with many checks has the form `[L] extends [never] ? L : NoInfer<…>`, from which
+ * only `L` is inferred. To complete the label, an editor infers from all of its type, and would
+ * work out the variance of every alias in it at each keystroke. An alias for the form would be one
+ * of those.
  */
 import type { Addressee, Collected, EachReceiver, View } from "../model/action.ts";
 import type { EventType, PayloadOf } from "../model/event.ts";

@@ -85,7 +85,8 @@ type DecideContext<
 
 /**
  * The chain that a part's callback receives: it knows the facts so far, has no steps yet, and
- * expects the part's session type `Rest`.
+ * expects the part's session type `Rest`. `NoInfer` spares the compiler a search through all those
+ * facts for each callback.
  */
 type PartChain<
   H extends HeadType,
@@ -94,7 +95,7 @@ type PartChain<
   Views extends string,
   Declared,
   Open extends string,
-> = Chain<H, Rest, FactsAround<Facts>, Views, Nil, DeclaredAround<Declared>, Open>;
+> = NoInfer<Chain<H, Rest, FactsAround<Facts>, Views, Nil, DeclaredAround<Declared>, Open>>;
 
 /**
  * The callbacks of a choice or a parallel, by first label. `P` lists the parts that the session
@@ -292,13 +293,17 @@ export interface ChoiceVerb<
   >(
     // The two tuples test for a choice by `everyone` without `decide`, and for `only` with a
     // decider that is not a family. Both apply only once the branches are inferred without errors.
-    label: "by" | "branches" extends Given
-      ? [By, "decide" & Given, SkipsCheck<B>] extends [Everyone, never, false]
-        ? SharedWithout<"decide">
-        : ["only", By, SkipsCheck<B>] extends [Given, Decider<H["ones"]>, false]
-          ? "only selects a member of a family: name a family in by, or leave only out"
-          : ChoiceLabel<H, Rest, By, B, L>
-      : LabelIfLacking<"choice", Given, Rest["label"]>,
+    label: [L] extends [never]
+      ? L
+      : NoInfer<
+          "by" | "branches" extends Given
+            ? [By, "decide" & Given, SkipsCheck<B>] extends [Everyone, never, false]
+              ? SharedWithout<"decide">
+              : ["only", By, SkipsCheck<B>] extends [Given, Decider<H["ones"]>, false]
+                ? "only selects a member of a family: name a family in by, or leave only out"
+                : ChoiceLabel<H, Rest, By, B, L>
+            : LabelIfLacking<"choice", Given, Rest["label"]>
+        >,
     options: OptionsOf<"choice", OptionNames["choice"], Given> &
       HasBy &
       ChoiceOptions<
@@ -392,9 +397,13 @@ export interface RecVerb<
     Last = unknown,
     const Every extends number = never,
   >(
-    label: "checkpointEvery" extends Given
-      ? CheckpointedLabel<H, Open, Every, Last, LoopLabel<Rest, Given, B, L, Last>>
-      : LoopLabel<Rest, Given, B, L, Last>,
+    label: [L] extends [never]
+      ? L
+      : NoInfer<
+          "checkpointEvery" extends Given
+            ? CheckpointedLabel<H, Open, Every, Last, LoopLabel<Rest, Given, B, L, Last>>
+            : LoopLabel<Rest, Given, B, L, Last>
+        >,
     options: OptionsOf<"rec", OptionNames["rec"], Given> & RecOptions<Most, Last, Every>,
     body: (
       chain: PartChain<
@@ -465,7 +474,9 @@ export interface ParallelVerb<
     const Names extends string = never,
     const First extends string = never,
   >(
-    label: ParallelLabel<Rest, B, L, [First] extends [H["ones"]] ? First : string>,
+    label: [L] extends [never]
+      ? L
+      : NoInfer<ParallelLabel<Rest, B, L, [First] extends [H["ones"]] ? First : string>>,
     blocks: Parts<
       H,
       Facts,

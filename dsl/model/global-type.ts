@@ -191,17 +191,18 @@ interface Supplied<Defaults extends string> {
  * The header of one choreography. `Ones` and `Families` are its role names by kind, `Device` its
  * private inputs, and `Input` its params before parsing. `Defaults` has `"within"` if it has a
  * default deadline, `"rerun"` for `rerun: true`, `"seals"` for `sealed: true`, and `"readable"` for `sealed: false`.
+ * `in out` declares their variance, so that the compiler need not compute it.
  * @tier internal
  */
 export interface Head<
-  Name extends string,
-  Ones extends string,
-  Families extends string,
-  Params,
-  Device,
-  Abort extends AbortEvent,
-  Input = unknown,
-  Defaults extends string = never,
+  in out Name extends string,
+  in out Ones extends string,
+  in out Families extends string,
+  in out Params,
+  in out Device,
+  in out Abort extends AbortEvent,
+  in out Input = unknown,
+  in out Defaults extends string = never,
 > extends HeadType {
   readonly name: Name;
   readonly ones: Ones;

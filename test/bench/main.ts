@@ -5,6 +5,7 @@
  */
 import { benchAgeing } from "./ageing/index.ts";
 import { benchBundle } from "./bundle.ts";
+import { benchCompletion } from "./completion.ts";
 import { benchDkd } from "./dkd.ts";
 import { benchDocuments } from "./documents/index.ts";
 import { benchDurable } from "./durable/index.ts";
@@ -35,6 +36,7 @@ import { benchWorkflow } from "./workflow/index.ts";
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
   ageing: benchAgeing,
   bundle: benchBundle,
+  completion: benchCompletion,
   dkd: benchDkd,
   documents: benchDocuments,
   durable: benchDurable,
