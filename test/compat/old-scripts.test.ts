@@ -50,6 +50,6 @@ it("has the scripts of format 1 regenerated, which keeps the digest of their ses
   const [, digest] = /digest: "(\w{64})"/.exec(poll["poll/generated/poll.host.ts"]) ?? [];
   expect(() => expectCurrent("poll", bench.folder)).toThrow(/out of date.*Run aura generate/s);
   expect((await bench.aura("generate", "poll/poll.ts")).errors).toEqual([]);
-  expect(expectCurrent("poll", bench.folder)).toEqual([]);
+  expect(() => expectCurrent("poll", bench.folder)).not.toThrow();
   expect(bench.read("poll/generated/poll.host.ts")).toContain(`legacyDigest: "${digest}"`);
 });

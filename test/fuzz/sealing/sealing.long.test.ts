@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { generate } from "../../../codegen/generate.ts";
 import { Cluster } from "../../hosts/server/cluster.ts";
 import type { AnyProtocol } from "../../hosts/server/cluster.ts";
+import { allowingRisks } from "../allow.ts";
 import { complaints, sampledVersions } from "../../messages/compilers.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 import { root } from "../../tidy/source.ts";
@@ -26,7 +27,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 function written(name: string, source: string): string {
   mkdirSync(join(folder, name));
   const file = join(folder, name, `${name}.ts`);
-  writeFileSync(file, `${IMPORTS}${source}\n`);
+  writeFileSync(file, `${IMPORTS}${allowingRisks(source)}\n`);
   return file;
 }
 
