@@ -280,6 +280,55 @@ type CallLabel<
     : Fault
   : never;
 
+/**
+ * The label argument of `call`. It reports the first mistake among these: `inputs` lists a role outside
+ * the call; the session type has `A*` but the call has no `each`; a required option is missing.
+ * `CallLabel` then checks the locks, the private inputs and the label itself.
+ */
+type CheckedCallLabel<
+  H extends HeadType,
+  Rest extends SessionRest,
+  Open,
+  Declared,
+  G,
+  M extends RoleMap,
+  Given,
+  L,
+  Each,
+  Fed extends string,
+  Inputs,
+> = [Exclude<Fed, M[keyof M]>] extends [never]
+  ? [Each] extends [never]
+    ? Rest["form"] extends "star" | "star?"
+      ? `'${Rest["label"]}*' is a step of every member of a family: add each with the family's name, atLeast and within`
+      : CalleeOption | Rest["orAbort"] extends Given
+        ? CallLabel<
+            H,
+            Rest["called"],
+            Open,
+            Declared,
+            G,
+            L,
+            ReadFault<H, G, M, Given, Each>,
+            Exclude<M[keyof M], Fed>
+          >
+        : Lacking<"call">
+    : CalleeOption | "atLeast" | "within" | Rest["option"] extends Given
+      ? CallLabel<
+          H,
+          Rest["star"],
+          Open,
+          Declared,
+          G,
+          L,
+          ReadFault<H, G, M, Given, Each>,
+          Exclude<M[keyof M], Fed>
+        >
+      : "an option is missing: give a call with each its choreography, roles, params, atLeast and within, and onTimeout to a step with '?'"
+  : Inputs extends number | string | boolean
+    ? "inputs is an object with a function for each role: write inputs: { role: (context) => value }"
+    : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`;
+
 /** The verb `call` of a chain. */
 export interface CallVerb<
   H extends HeadType,
@@ -325,44 +374,9 @@ export interface CallVerb<
     Fed extends string = never,
     const Inputs = unknown,
   >(
-    // The label's type reports the first mistake among these: `inputs` lists a role outside the
-    // call; the session type has `A*` but the call has no `each`; a required option is missing.
-    // `CallLabel` then checks the locks, the private inputs and the label itself.
     label: [L] extends [never]
       ? L
-      : NoInfer<
-          [Exclude<Fed, M[keyof M]>] extends [never]
-            ? [Each] extends [never]
-              ? Rest["form"] extends "star" | "star?"
-                ? `'${Rest["label"]}*' is a step of every member of a family: add each with the family's name, atLeast and within`
-                : CalleeOption | Rest["orAbort"] extends Given
-                  ? CallLabel<
-                      H,
-                      Rest["called"],
-                      Open,
-                      Declared,
-                      G,
-                      L,
-                      ReadFault<H, G, M, Given, Each>,
-                      Exclude<M[keyof M], Fed>
-                    >
-                  : Lacking<"call">
-              : CalleeOption | "atLeast" | "within" | Rest["option"] extends Given
-                ? CallLabel<
-                    H,
-                    Rest["star"],
-                    Open,
-                    Declared,
-                    G,
-                    L,
-                    ReadFault<H, G, M, Given, Each>,
-                    Exclude<M[keyof M], Fed>
-                  >
-                : "an option is missing: give a call with each its choreography, roles, params, atLeast and within, and onTimeout to a step with '?'"
-            : Inputs extends number | string | boolean
-              ? "inputs is an object with a function for each role: write inputs: { role: (context) => value }"
-              : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`
-        >,
+      : NoInfer<CheckedCallLabel<H, Rest, Open, Declared, G, M, Given, L, Each, Fed, Inputs>>,
     options: OptionsOf<"call", CalleeOption | CallOption | "sealed", Given> &
       CallOptions<
         G,

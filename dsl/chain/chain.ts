@@ -127,6 +127,13 @@ import type { Duration } from "../model/duration.ts";
  */
 export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 
+/** The extra context of the payload of a `send` to `To` with the options `Given`. */
+type Addressed<H extends HeadType, To, Given> = To extends H["families"]
+  ? "toOnly" extends Given
+    ? Addressee
+    : EachReceiver
+  : unknown;
+
 // The parameters are marked invariant (`in out`), because the compiler would otherwise work out
 // their variance by comparing all verbs.
 //
@@ -253,19 +260,7 @@ export interface Chain<
         : never,
     options: WithOptions<Given> &
       UnknownOptions<"send", Given extends OptionNames["send"] ? never : Given> &
-      EventOptions<
-        H,
-        Rest,
-        Facts,
-        By,
-        To,
-        E,
-        S,
-        To extends H["families"] ? ("toOnly" extends Given ? Addressee : EachReceiver) : unknown,
-        Given,
-        Views,
-        Sealed
-      > &
+      EventOptions<H, Rest, Facts, By, To, E, S, Addressed<H, To, Given>, Given, Views, Sealed> &
       SendOptions<H, Rest, Facts, By, To, Views> &
       H["span"],
   ): L extends Rest["message"]

@@ -287,9 +287,9 @@ interface MemberStreams<Field extends string> {
     : RandomBytes;
 }
 
-/** The members of the union `Part` that are not string literals. */
+/** The members of the union `Part` that are not string literals: only a literal makes a required key. */
 type Variable<Part> = Part extends string
-  ? Record<never, never> extends Record<Part, Part>
+  ? Partial<Record<Part, Part>> extends Record<Part, Part>
     ? Part
     : never
   : Part;

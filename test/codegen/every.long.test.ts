@@ -38,18 +38,19 @@ const bidding = {
   within: 5,
 };
 
+const lock = {
+  lock: "trip",
+  choreography: "lockTrip",
+  callee: { name: "op-locking", roles: { member: "many" }, result: "Bid", steps: [bidding] },
+  roles: { member: "member" },
+  params: "parts.lockParams",
+  isReadable: true,
+};
+
 describe("reading", () => {
   it("gives each verb with its options", () => {
     writeTrip(bench);
     const { global } = readIn(bench, tripPath);
-    const lock = {
-      lock: "trip",
-      choreography: "lockTrip",
-      callee: { name: "op-locking", roles: { member: "many" }, result: "Bid", steps: [bidding] },
-      roles: { member: "member" },
-      params: "parts.lockParams",
-      isReadable: true,
-    };
     expect(global).not.toHaveProperty("result");
     const [within, epochs] = [5, "({ params }) => Math.min(params.rounds, parts.longest)"];
     expect(global.steps.filter(({ verb }) => verb !== "choice").map(plain)).toEqual([

@@ -28,3 +28,31 @@ export const tip = choreography("tip", {
   })
   .broadcast("Bye", { by: "customer" })
   .returns("nothing");
+
+export const score = choreography("score", {
+  roles: { asker: one, rater: one },
+  session: "Score",
+  within: "1m",
+})
+  .broadcast("Score", { by: "rater", schema: text() })
+  .returns("Score");
+
+export const vetted = choreography("vetted", {
+  roles: { customer: one, shop: one, bank: one, juror: many },
+  session: "Order . Ping . Risk . Limit . Rate . Brief . Vote* . Done",
+  within: "1m",
+  sealed: false,
+})
+  .broadcast("Order", { by: "customer" })
+  .send("Ping", { by: "shop", to: "bank" })
+  .send("Risk", { by: "bank", to: "shop", schema: text() })
+  .send("Limit", { by: "bank", to: "shop", schema: text(), sealed: true })
+  .call("Rate", {
+    choreography: score,
+    roles: { asker: "shop", rater: "bank" },
+    params: () => ({}),
+  })
+  .send("Brief", { by: "shop", to: "juror", schema: text() })
+  .collect("Vote", { by: "juror", schema: text(), atLeast: "all" })
+  .broadcast("Done", { by: "shop" })
+  .returns("nothing");

@@ -33,15 +33,16 @@ function written(name: string, source: string): string {
 
 beforeAll(() => {
   const files = seeds.map((seed) => written(`p${seed}`, randomContract(seed).source));
-  for (const { message, where } of generate({ files, cwd: folder }).refused) {
-    expect(message).toMatch(/AURA183[12]/);
-    refusedSeeds.add(Number(/p(\d+)\.ts/.exec(where.source?.file ?? "")?.[1]));
+  for (const refusal of generate({ files, cwd: folder }).refused) {
+    if (!/AURA183[12]/.test(refusal.message)) throw refusal;
+    refusedSeeds.add(Number(/p(\d+)\.ts/.exec(refusal.where.source?.file ?? "")?.[1]));
   }
   const runnable = seeds.map((seed) => {
     const { source } = randomContract(seed);
     return written(`run${seed}`, refusedSeeds.has(seed) ? opened(source) : source);
   });
-  expect(generate({ files: runnable, cwd: folder }).refused).toEqual([]);
+  const [refusal] = generate({ files: runnable, cwd: folder }).refused;
+  if (refusal !== undefined) throw refusal;
 }, 0);
 
 /** Records all that the server sends on each new connection, which is that client's whole ledger. */
