@@ -47,9 +47,9 @@ export function statementAllows(statement: ts.Node, code: DiagnosticCode): boole
 }
 
 function allows(comments: readonly string[], code: DiagnosticCode): boolean {
-  return comments.some((comment) =>
-    comment.match(/@allow(?:[\s,]+AURA\d+)+/g)?.some((list) => list.split(/[\s,]+/).includes(code)),
-  );
+  return comments
+    .flatMap((comment) => comment.match(/@allow(?:[\s,]+AURA\d+)+/g) ?? [])
+    .some((list) => list.split(/[\s,]+/).includes(code));
 }
 
 /** Returns the comments of one call in a chain, without those of the calls before it or inside it. */

@@ -68,11 +68,11 @@ function errorsOf(
   const code = "AURA1809";
   if (doubts.length === 0 || headerAllows(choreography, code)) return [];
   // One cause, such as a broken tsconfig, can show at many imports.
-  const allowed = doubts.filter(({ node }) => statementAllows(importOf(node), code));
-  const ranked = [...allowed, ...doubts];
-  return doubts
-    .filter((doubt) => !allowed.includes(doubt))
-    .filter((doubt) => doubt === ranked.find(({ what }) => what === doubt.what))
+  const byCause = new Map<string, Doubt[]>();
+  for (const doubt of doubts) byCause.set(doubt.what, [...(byCause.get(doubt.what) ?? []), doubt]);
+  return [...byCause.values()]
+    .filter((same) => !same.some(({ node }) => statementAllows(importOf(node), code)))
+    .flatMap((same) => same.slice(0, 1))
     .map(({ node, todo, ...doubt }) => ({
       ...doubt,
       code,

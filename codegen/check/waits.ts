@@ -8,7 +8,7 @@
  * in the wait, so it pays at once, while a veto is still possible.
  */
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../../dsl/model/global.ts";
-import type { Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
+import type { Callee, GlobalStep, Steps, Wait } from "../../dsl/model/global.ts";
 import { isRace, rolesIn } from "../../dsl/model/races.ts";
 import { dateText } from "./late-interrupts.ts";
 import type { Risk } from "./risks.ts";
@@ -124,14 +124,8 @@ class WaitAnalysis {
     }
     if ("callee" in step) return this.#afterCall(step, before);
     switch (step.verb) {
-      case "wait": {
-        if (step[this.#option] === undefined) return before;
-        const all = new Map(this.#roles.map((role) => [role, { wait: step.label }]));
-        const sleepers = rolesAt(step.at, this.#roles);
-        if (this.#option === "until")
-          this.#dates.set(step.label, { date: dateText(step.until), sleepers });
-        return without(all, sleepers);
-      }
+      case "wait":
+        return step[this.#option] === undefined ? before : this.#afterWait(step);
       case "local":
         return this.#recordIfEarly(step, before);
       case "choice": {
@@ -180,6 +174,12 @@ class WaitAnalysis {
       case "abort":
         return new Map();
     }
+  }
+
+  #afterWait({ label, at, until }: Wait<unknown>): Unaware {
+    const sleepers = rolesAt(at, this.#roles);
+    if (this.#option === "until") this.#dates.set(label, { date: dateText(until), sleepers });
+    return without(new Map(this.#roles.map((role) => [role, { wait: label }])), sleepers);
   }
 
   /**

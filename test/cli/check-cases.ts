@@ -293,7 +293,8 @@ const withZod = (...edits: Parameters<typeof edited>): string =>
   `import * as z from "zod";\n${edited(...edits)}`;
 
 /** Choreographies that get a warning, or an error that an allow comment lifts. */
-export const riskCases: readonly (Pick<FileCase, "code" | "text" | "says"> & {
+export const riskCases: readonly (Pick<FileCase, "code" | "says"> & {
+  readonly text: string;
   readonly others?: Readonly<Record<string, string>>;
 })[] = [
   {

@@ -45,7 +45,7 @@ const participants = { shop: "ann", guest: "bob" };
 const REFUSAL = /'Charge' has an undo in a stream.*Write once: true in the options of 'Charge'/;
 
 function play(protocol: Deal, shop: object): Promise<unknown> {
-  return fleet("ann", "bob").play(protocol, { participants, actions: { shop } } as never);
+  return fleet("ann", "bob").play(protocol, { participants, actions: { shop } });
 }
 
 function served(options: object): WorkflowService {
@@ -72,7 +72,7 @@ it.each([
 });
 
 it("is refused by a trial, a client, and a device that starts or joins", async () => {
-  expect(() => trialOf({ scripts: deal.scripts, actions } as never)).toThrow(REFUSAL);
+  expect(() => trialOf({ scripts: deal.scripts, actions })).toThrow(REFUSAL);
   const server = createServer().listen(0, "127.0.0.1");
   onTestFinished(() => void server.close());
   await once(server, "listening");
@@ -80,15 +80,12 @@ it("is refused by a trial, a client, and a device that starts or joins", async (
   const client = { url: `ws://127.0.0.1:${port}`, role: "shop", folder: false, actions };
   await expect(connect(deal as never, client as never).result).rejects.toThrow(REFUSAL);
   const [ann, bob] = localAgents("ann", "bob");
-  expect(() => ann.start(deal, { participants, actions } as never)).toThrow(REFUSAL);
+  expect(() => ann.start(deal, { participants, actions })).toThrow(REFUSAL);
   const invitations = ann.invitations(deal);
   const opened = bob.start(deal, { participants } as never);
   const invitation = await invitations.next();
-  expect(() => ann.join(invitation, { actions } as never)).toThrow(REFUSAL);
-  await Promise.all([
-    ann.join(invitation, { actions: { shop: plain } } as never).result,
-    opened.result,
-  ]);
+  expect(() => ann.join(invitation, { actions })).toThrow(REFUSAL);
+  await Promise.all([ann.join(invitation, { actions: { shop: plain } }).result, opened.result]);
 });
 
 describe("a server", () => {
