@@ -289,8 +289,8 @@ export const poll = choreography("poll", { roles: { chair: one, clerk: one, gues
 
 const MILLISECONDS =
   'within is 30000 epochs, which is about 8 hours at one second each. If you meant milliseconds, write within: "30s". If this is intended, write // @allow AURA1606';
-const withZod = (...edits: Parameters<typeof edited>): string =>
-  `import * as z from "zod";\n${edited(...edits)}`;
+const withZod = (edit: readonly [from: string, to: string]): string =>
+  `import * as z from "zod";\n${edited(edit)}`;
 
 /** Choreographies that get a warning, or an error that an allow comment lifts. */
 export const riskCases: readonly (Pick<FileCase, "code" | "says"> & {
