@@ -55,4 +55,21 @@ describe("an editor completes", () => {
     const written = `${head}export const poll = ${text.replaceAll("Yes or No", "Yes | No")};\n`;
     expect(editor.offers(written).toSorted()).toEqual([...names].toSorted());
   });
+
+  // An editor infers from all of the label's type, which must not lead it through the verb's checks.
+  it.each([
+    ["choice", "{ Yes | No }", "Yes | No", "{ by: 'a', branches: {} }"],
+    ["rec", "rec Loop { Ask . Loop }", "Loop", "{ until: 'cancelled' }, (b) => b"],
+    ["parallel", "( Ask || Tell )", "Ask || Tell", "{}"],
+    ["call", "Ask", "Ask", "{ choreography: job, roles: { a: 'a' }, params: () => ({}) }"],
+  ])("the label of %s for about the cost of a message's", (verb, session, label, rest) => {
+    const opened = (steps: string): string => `${head}
+const job = choreography("job", { roles: { a: one }, session: "Do" }).wait("Do", { at: "a", epochs: 1 }).returns("nothing");
+choreography("p", { roles: { a: one, b: one }, session: "${steps}", within: 1 })`;
+    expect(editor.offers(`${opened("Ask")}.broadcast("^", { by: "a" })`, "^")).toEqual(["Ask"]);
+    const usual = editor.instantiations();
+    expect(editor.offers(`${opened(session)}.${verb}("^", ${rest})`, "^")).toEqual([label]);
+    console.log(verb, usual, editor.instantiations());
+    expect(editor.instantiations()).toBeLessThan(4 * usual);
+  });
 });

@@ -16,6 +16,8 @@ export interface Editor {
   readonly hover: (text: string, offsets: readonly number[]) => readonly HoverText[];
   /** Opens `text` and asks for everything that an editor shows after a keystroke at `at`. */
   readonly type: (text: string, at: number) => void;
+  /** The type instantiations since the text last changed. */
+  readonly instantiations: () => number;
 }
 
 /**
@@ -67,5 +69,6 @@ export function openEditor(path: string, { isBuilt = false } = {}): Editor {
       service.getSemanticDiagnostics(file);
       service.getCompletionsAtPosition(file, at, {});
     },
+    instantiations: () => service.getProgram()?.getInstantiationCount() ?? Number.NaN,
   };
 }
