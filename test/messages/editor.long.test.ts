@@ -59,7 +59,12 @@ describe("an editor completes", () => {
   // An editor infers from all of the label's type, which must not lead it through the verb's checks.
   it.each([
     ["choice", "{ Yes | No }", "Yes | No", "{ by: 'a', branches: {} }"],
-    ["rec", "rec Loop { Ask . Loop }", "Loop", "{ until: 'cancelled' }, (b) => b"],
+    [
+      "rec",
+      "rec Loop { Ask . Loop }",
+      "Loop",
+      "{ until: 'cancelled' }, (b) => b.broadcast('Ask', { by: 'a' }).again('Loop')",
+    ],
     ["parallel", "( Ask || Tell )", "Ask || Tell", "{}"],
     ["call", "Ask", "Ask", "{ choreography: job, roles: { a: 'a' }, params: () => ({}) }"],
   ])("the label of %s for about the cost of a message's", (verb, session, label, rest) => {
@@ -69,7 +74,6 @@ choreography("p", { roles: { a: one, b: one }, session: "${steps}", within: 1 })
     expect(editor.offers(`${opened("Ask")}.broadcast("^", { by: "a" })`, "^")).toEqual(["Ask"]);
     const usual = editor.instantiations();
     expect(editor.offers(`${opened(session)}.${verb}("^", ${rest})`, "^")).toEqual([label]);
-    console.log(verb, usual, editor.instantiations());
     expect(editor.instantiations()).toBeLessThan(4 * usual);
   });
 });

@@ -14,12 +14,16 @@ const session =
 
 const byClerk = '{ holder: "chair", helper: "clerk" }';
 
+function callee(name: string): string {
+  return `export const ${name} = choreography("${name}", { roles: { holder: one, helper: one }, session: "Work", within: "1m", sealed: false })
+  .broadcast("Work", { by: "helper", schema: z.int(), payload: () => 1 })
+  .returns("Work");`;
+}
+
 const contract = `import { choreography, everyone, many, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
-export const job = choreography("job", { roles: { holder: one, helper: one }, session: "Work", within: "1m", sealed: false })
-  .broadcast("Work", { by: "helper", schema: z.int(), payload: () => 1 })
-  .returns("Work");
+${["job", "take", "give"].map(callee).join("\n")}
 
 export const poll = choreography("poll", { roles: { chair: one, clerk: one, voter: many }, session: "${session}", within: "1m", sealed: false })
   .broadcast("Ask", { by: "chair", schema: z.string() })
@@ -33,8 +37,8 @@ export const poll = choreography("poll", { roles: { chair: one, clerk: one, vote
   .call("Audit", { choreography: job, roles: ${byClerk}, params: () => ({}) })
   .call("Extra", { choreography: job, roles: ${byClerk}, params: () => ({}), onAbort: "absent" })
   .call("Jobs", { choreography: job, roles: { holder: "chair", helper: "voter" }, params: () => ({}), each: "voter", atLeast: 2, within: "1m" })
-  .acquire("Lock", { lock: "door", choreography: job, roles: ${byClerk}, params: () => ({}) })
-  .release("Unlock", { lock: "door", choreography: job, roles: ${byClerk}, params: () => ({}) })
+  .acquire("Lock", { lock: "door", choreography: take, roles: ${byClerk}, params: () => ({}) })
+  .release("Unlock", { lock: "door", choreography: give, roles: ${byClerk}, params: () => ({}) })
   .choice("Pass | Fail", { by: "chair", decide: ({ Vote }) => (Vote.some((vote) => vote.payload) ? "Pass" : "Fail"), branches: {
     Pass: (b) => b.broadcast("Pass", { by: "chair" })
       .collect("Sign", { by: "voter", schema: z.int(), atLeast: "all", payload: ({ Ask }) => Ask.length }),
