@@ -51,11 +51,15 @@ export async function compileAsUser(
     detached: true,
     stdio: ["ignore", "pipe", "inherit"],
   });
-  const timer = setTimeout(() => shell.pid && process.kill(-shell.pid, "SIGKILL"), PATIENCE_MS);
+  const timer = setTimeout(() => {
+    if (shell.pid !== undefined) process.kill(-shell.pid, "SIGKILL");
+  }, PATIENCE_MS);
   const [output] = await Promise.all([text(shell.stdout), once(shell, "close")]);
   clearTimeout(timer);
   if (shell.exitCode !== 0)
-    throw new Error(`${project} ${shell.exitCode ? "is wrong" : "takes too long"}:\n${output}`);
+    throw new Error(
+      `${project} ${shell.exitCode === null ? "takes too long" : "is wrong"}:\n${output}`,
+    );
   return [...output.matchAll(/(\d+)m([\d.]+)s/g)]
     .slice(-2)
     .reduce((total, [, minutes, seconds]) => total + 60 * Number(minutes) + Number(seconds), 0);

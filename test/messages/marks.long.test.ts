@@ -62,8 +62,8 @@ export const total: number = result;
 const slips = [...session.matchAll(/([A-Z]\w+)(\*?)(\??)/g)].flatMap(
   ([step, label = "", star, optional]) =>
     Object.entries({
-      star: `${label}${star ? "" : "*"}${optional}`,
-      optional: `${label}${star}${optional ? "" : "?"}`,
+      star: `${label}${star === "" ? "*" : ""}${optional}`,
+      optional: `${label}${star}${optional === "" ? "?" : ""}`,
     }).map(([mark, wrong]) => ({
       name: `${label}-${mark}`,
       text: contract.replace(session, session.replace(step, wrong)),
