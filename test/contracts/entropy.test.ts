@@ -45,6 +45,22 @@ it.each<[string, Draw]>([
   expect(String(error)).not.toContain("hunter2");
 });
 
+it("remembers the first receiver's stream after a restart", async () => {
+  const devices = fleet("d", ...holder);
+  const masks: string[] = [];
+  let calls = 0;
+  const Mask = ({ entropy }: { entropy: Entropy }) =>
+    ++calls === 2 ? new Promise<string>(() => undefined) : String(masks.push(hex(entropy("mask"))));
+  const { runs } = await devices.start(deal, {
+    participants,
+    actions: { dealer: { Mask }, holder: { Part: () => "" } },
+  });
+  await devices.skip("1s");
+  await devices.restart("d");
+  await expect(runs.z.result).rejects.toMatchObject({ code: "Aborted" });
+  expect([calls, masks.length]).toEqual([3, 1]);
+});
+
 it("lets a role that 0.5 began, whose journal has no mark, finish with equal bytes", async () => {
   const record = Reflect.get(Journal.prototype, "record");
   const unmarked = vi.spyOn(Journal.prototype, "record");

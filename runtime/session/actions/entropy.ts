@@ -76,7 +76,15 @@ function refuseReuse(
   if (steps.get(step)?.iteration !== iteration) steps.delete(step);
   const { members } = getOrMake(steps, step, () => ({ iteration, members: new Map() }));
   const key = toHex(labelled("aura/session/entropy/name/v1", ...name));
-  if (getOrMake(members, key, () => id) === id) return;
+  // A replay does not call an answered action again, so only the journal knows of its draws.
+  const entry = `draw ${env.session.id} ${step} ${iteration} ${key}`;
+  const { journal } = env.secret;
+  if (!members.has(key)) {
+    const first = journal.recovered(entry) ?? id;
+    members.set(key, first);
+    journal.record(entry, first);
+  }
+  if (members.get(key) === id) return;
   const whom = field === "to" ? "receivers" : "members";
   throw new ProtocolError({
     code: "InvalidInput",
