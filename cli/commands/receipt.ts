@@ -60,8 +60,8 @@ export const addReceipt: AddCommand = (program, host, exit) => {
       else if (flags.check !== undefined) {
         if (folder !== undefined)
           throw refused(`--check would not check ${folder}`, "Name every receipt after --check");
-        const verdicts = flags.check.map((file) => check(file, flags.signer ?? {}, host));
-        if (verdicts.includes(false)) exit(1);
+        const code = Math.max(...flags.check.map((file) => check(file, flags.signer ?? {}, host)));
+        if (code > 0) exit(code);
       } else if (folder === undefined || session === undefined) {
         throw refused(
           "missing ledger folder or session id",
@@ -123,13 +123,14 @@ function save(file: string, text: string, { force }: ReceiptFlags, host: Command
 }
 
 /**
- * Verifies a receipt file and prints its summary. Returns true if it is valid and every signer's
- * key is verified.
+ * Verifies a receipt file and prints its summary. Returns the exit code: 0 if it is valid and every signer's
+ * key is verified, 2 if it cannot be read, and otherwise 1.
  */
-function check(file: string, keys: KnownKeys, host: CommandHost): boolean {
-  const text = requireText(file, host.cwd);
+function check(file: string, keys: KnownKeys, host: CommandHost): number {
+  let text: string | undefined;
   const about = (verdict: string): string => printable(`${file}: ${verdict}`);
   try {
+    text = requireText(file, host.cwd);
     const receipt = displayedReceipt(text);
     const unknown = unknownSigners(receipt, keys);
     for (const line of summaryLines(receipt)) host.out(line);
@@ -141,11 +142,11 @@ function check(file: string, keys: KnownKeys, host: CommandHost): boolean {
       );
     if (unknown.length === 0)
       host.out(about(`${verdictOf(receipt)}. Check that the account id is the one you expect.`));
-    return unknown.length === 0;
+    return unknown.length === 0 ? 0 : 1;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    host.error(about(error.message));
-    return false;
+    host.error(text === undefined ? error.message : about(error.message));
+    return text === undefined ? 2 : 1;
   }
 }
 

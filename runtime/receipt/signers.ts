@@ -9,14 +9,23 @@ export type KnownKeys = Readonly<Record<string, string>>;
 
 /**
  * Returns the ids of the members whose keys neither the receipt's votes nor `keys` confirm.
- * @throws ProtocolError `NotAdmitted` if the receipt gives a device of `keys` another key
+ * @throws ProtocolError `NotAdmitted` if the receipt gives a device of `keys` another key, or has none of those devices
  */
 export function unknownSigners({ members, unproved }: Receipt, keys: KnownKeys): readonly string[] {
   const known = new Map(Object.entries(keys));
   const other = members.find(({ id, key }) => (known.get(id)?.toLowerCase() ?? key) !== key);
   if (other !== undefined)
     throw invalidReceipt(`its key for ${other.id} differs from the key that was passed`);
-  return unproved.filter((id) => !known.has(id));
+  const unknown = unproved.filter((id) => !known.has(id));
+  if (unknown.length === 0 && known.size > 0 && !members.some(({ id }) => known.has(id)))
+    throw new ProtocolError({
+      code: "NotAdmitted",
+      what: printable(
+        `the passed keys confirm nothing: the receipt has only ${members.map(({ id }) => id).join(", ")}`,
+      ),
+      todo: "Check the spelling of the ids. If it is right, the receipt is not from those devices",
+    });
+  return unknown;
 }
 
 /** Throws unless the receipt's votes or `keys` confirm the key of each of its members. */

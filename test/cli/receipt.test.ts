@@ -82,13 +82,28 @@ it("accepts that receipt with the device's key, and with no other", async () => 
   expect(checked.said).toContain("unvoted.json: Valid, with warnings.");
   const other = await aura("--check", "unvoted.json", "--signer", `watch=${"0".repeat(64)}`);
   expect(other).toEqual({ code: 1, said: expect.stringContaining("its key for watch differs") });
+  const absent = await aura("--check", "paid.json", "--signer", `Watch=${"0".repeat(64)}`);
+  expect(absent).toEqual({
+    code: 1,
+    said: expect.stringContaining("the passed keys confirm nothing"),
+  });
 });
 
-it("gives a verdict for each file, and exits with 1 if any fails", async () => {
-  writeFileSync(join(cwd, "new\u001B.json"), JSON.stringify({ version: 3 }));
-  const { code, said } = await aura("--check", "forged.json", "new\u001B.json", "paid.json");
-  expect(code).toBe(1);
+it("gives a verdict for each file, and exits with the highest code", async () => {
+  writeFileSync(join(cwd, "new\u001B.json"), JSON.stringify({ version: 3, proof: {} }));
+  writeFileSync(join(cwd, "other.json"), JSON.stringify({ name: "x", version: 3 }));
+  const { code, said } = await aura(
+    "--check",
+    "none.json",
+    "other.json",
+    "forged.json",
+    "new\u001B.json",
+    "paid.json",
+  );
+  expect(code).toBe(2);
   expect(said.split("\n").filter((line) => line.includes(".json: "))).toEqual([
+    expect.stringMatching(/^none\.json: there is no such file/),
+    expect.stringMatching(/^other\.json: .*invalid receipt/),
     expect.stringMatching(/^forged\.json: .*invalid receipt/),
     expect.stringMatching(/^new\uFFFD\.json: (?!.*invalid).*too new/),
     expect.stringMatching(/^paid\.json: Valid receipt\./),
