@@ -254,7 +254,7 @@ interface ChoreographyOptions<
   readonly rerun?: Rerun;
   /**
    * The `sealed` of each `send` and `distribute` that has a payload and does not say its own. `false` also lets
-   * participants outside a call read its messages, whether this choreography is the caller or the callee. It is not part of the digest.
+   * participants outside a call read its messages, whether this choreography is the caller or the callee, and leaves the digest as it is.
    */
   readonly sealed?: Sealed;
   /**

@@ -377,7 +377,7 @@ export const Asked = event("Asked", record({ text: text() }), "device");
 export const ask = () => ({ text: "" });
 export const isFair = () => accepted;
 export const head = {
-  roles: { chair: one, clerk: one, voter: many },
+ sealed: false,  roles: { chair: one, clerk: one, voter: many },
   params: type<{ readonly rounds: number; readonly topic: string }>(),
   abort: event("Abandoned", abortPayload, "device"),
 } as const;

@@ -53,17 +53,21 @@ expectError(
 );
 
 // A script is sealed exactly if its step is.
-type Sealed<G> = LocalScript<Project<G, "b">>["steps"][0] extends { readonly sealed: true }
+type Sealed<Script extends { readonly steps: readonly unknown[] }> = Script["steps"][0] extends {
+  readonly sealed: true;
+}
   ? true
   : false;
 const byHeader = closed.send("M", { ...toB, schema }).returns("nothing");
 const empty = closed.send("M", toB).returns("nothing");
 const overridden = closed.send("M", { ...toB, schema, sealed: false }).returns("nothing");
-expectAssignable<[Sealed<typeof byHeader>, Sealed<typeof empty>, Sealed<typeof overridden>]>([
-  true,
-  false,
-  false,
-]);
+expectAssignable<
+  [
+    Sealed<LocalScript<Project<typeof byHeader, "b">>>,
+    Sealed<LocalScript<Project<typeof empty, "b">>>,
+    Sealed<LocalScript<Project<typeof overridden, "b">>>,
+  ]
+>([true, false, false]);
 
 const pair = { roles: { x: one, y: one }, session: "M", within: 5 } as const;
 const toY = { by: "x", to: "y", schema } as const;
