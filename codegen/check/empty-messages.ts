@@ -20,11 +20,12 @@ interface Suspect {
   readonly effect: string;
 }
 
-/** The words of a label that only say that a message has arrived, or that its sender is online. */
+/** The labels that only say that a message has arrived, or that its sender is online. */
 const RECEIPT =
-  /(?:Ack(?:ed|nowledged?|nowledge?ment)?|ACK|Received|Receipt|Got|Seen|Noted|Thanks|Delivered|Ping|Pong|Alive|Heartbeat|Online)(?![a-z])/;
+  /^(?:(?!No[nt]?[A-Z]|Un|Neg)\w*(?:Ack(?:ed|nowledged?|nowledge?ment)?|ACK)|Ack[A-Z]\w*|Ping|Pong|Alive|Heartbeat|Online)\d*$/;
 /** The labels that say so in a reply, and may be a decision elsewhere. */
-const REPLY = /^(?:Ok|OK|Done|Ready|Read|Stored|Saved|Written|Applied|Synced|Here|Present)\d*$/;
+const REPLY =
+  /^(?:Received|Receipt|Got|GotIt|Seen|Noted|Thanks|Ok|OK|Done|Ready|Read|Stored|Saved|Written|Applied|Synced|Here|Present)\d*$/;
 
 export function emptyMessageRisks(global: GlobalType<SourceCode>): readonly Risk[] {
   const { steps } = global;

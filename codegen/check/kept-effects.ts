@@ -1,5 +1,5 @@
 /**
- * Finds a required message whose loss does not undo a session's side effects (AURA1434). Among
+ * Finds a required message whose loss does not undo a session's side effects (AURA1435). Among
  * peers, only the records of required roles decide that, and a family or a role with an optional
  * message is not one (`runtime/session/role/required-roles.ts`). In `Hold . Offer . Note? . Pay`,
  * the shop completes after its `Offer`, and so keeps the buyer's `Hold` even if `Pay` never comes.
@@ -92,7 +92,7 @@ function describe(message: Move, why: string, effect: Move, completer: string): 
   const [receiver] = [...receivers.filter((role) => !roles.includes(role)), ...roles];
   const missing = isRace(step) ? "the race has no winner" : `'${step.label}' never comes`;
   return {
-    code: "AURA1434",
+    code: "AURA1435",
     step: within.find(isCall) ?? step,
     what: `among peers, '${effect.step.label}' is kept even if ${missing}: ${why}, so its messages do not count, and '${completer}' can complete without it`,
     todo: `After it, let '${receiver}' send a required message to everyone, such as a receipt`,

@@ -1,14 +1,15 @@
 /**
  * Finds a loop in which a pause separates a side effect from its commit point (AURA1431). In
  * `rec Month { Charge . Sleep . Invoice . Month }`, where `Invoice` commits, a cancellation on the
- * last day of a month refunds that month.
+ * last day of a month refunds that month. A bounded loop that commits only afterwards, or never, refunds every month.
  */
 import { isCommitPoint } from "../../dsl/check/commits.ts";
 import { isDated } from "../../dsl/model/dates.ts";
-import { allSteps, canBeMissing, isEventStep } from "../../dsl/model/global.ts";
-import type { Callee, GlobalStep } from "../../dsl/model/global.ts";
+import { allSteps, canBeMissing, isEventStep, partsOf } from "../../dsl/model/global.ts";
+import type { Callee, GlobalStep, Rec, Steps } from "../../dsl/model/global.ts";
 import { canOutlast } from "../../dsl/model/length.ts";
 import { isRace } from "../../dsl/model/races.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { movesAmong, stepsBeforeAgain } from "./commits.ts";
 import { follow, hasEffect, movesOf, withFacts } from "./flow.ts";
 import type { Facts, Move } from "./flow.ts";
@@ -16,6 +17,9 @@ import type { Risk } from "./risks.ts";
 
 /** The length above which the wait for an optional message counts as a sleep. */
 const LONG_SILENCE = "1d";
+
+/** The length above which a sleep is a period of a subscription, and not a pause before another attempt. */
+const LONG_SLEEP = "12h";
 
 /** Returns at most one risk for each loop. A callee's loops are checked with the callee. */
 export function lateCommitRisks(global: Callee): readonly Risk[] {
@@ -29,7 +33,8 @@ export function lateCommitRisks(global: Callee): readonly Risk[] {
         const late = effect.roles
           .map((role) => lateCommit(moves, effect, role, loop))
           .find(Boolean);
-        return late === undefined ? [] : { ...late, effect, loop };
+        const found = late ?? sleepUncommitted(moves, effect, loop, repeated);
+        return found === undefined ? [] : { ...found, effect, loop };
       });
   });
   return risks
@@ -38,9 +43,36 @@ export function lateCommitRisks(global: Callee): readonly Risk[] {
     .map(({ loop, effect: { step }, pause, commit }) => ({
       code: "AURA1431",
       step: loop,
-      what: `'${pause}' comes between '${step.label}' and its commit point '${commit}', so a cancellation or failure there undoes or reports '${step.label}', however late it comes`,
+      what:
+        commit === undefined
+          ? `the loop sleeps at '${pause}' and repeats without a commit point, so a cancellation or failure undoes or reports '${step.label}' of earlier iterations too`
+          : `'${pause}' comes between '${step.label}' and its commit point '${commit}', so a cancellation or failure there undoes or reports '${step.label}', however late it comes`,
       todo: `Commit right after '${step.label}', before '${pause}', with a required message of a single-device role outside any race`,
     }));
+}
+
+interface Late {
+  readonly pause: string;
+  readonly commit?: string;
+}
+
+/**
+ * Returns a long sleep of a bounded loop that repeats `effect` before any commit point. Without such a sleep, the
+ * iterations form one transaction, as the bookings of a trip do. `commitRisks` covers streams.
+ */
+function sleepUncommitted(
+  moves: readonly Move[],
+  effect: Move,
+  loop: Rec<unknown>,
+  repeated: Steps<unknown>,
+): Late | undefined {
+  if (loop.atMost === UNTIL_CANCELLED) return undefined;
+  const reached = movesBeforeCommit(moves, effect);
+  const sleep = movesAmong(repeated, moves).find(
+    (move) =>
+      reached.has(move) && isPause(move.step) && isLong(move.step) && !areRivals(move, effect),
+  );
+  return sleep && reached.has(effect) ? { pause: sleep.step.label } : undefined;
 }
 
 /** Returns a commit point in `loop` that makes the effect of `role` final only after a pause. */
@@ -49,8 +81,8 @@ function lateCommit(
   effect: Move,
   role: string,
   loop: GlobalStep<unknown>,
-): { readonly pause: string; readonly commit: string } | undefined {
-  let late: ReturnType<typeof lateCommit>;
+): Late | undefined {
+  let late: Late | undefined;
   follow(moves, {
     origin: effect,
     start: informedBy(effect, role),
@@ -126,4 +158,18 @@ function isPause(step: GlobalStep<unknown>): boolean {
   if (step.verb === "wait") return step.vetoedBy === undefined;
   if (!isEventStep(step)) return isRace(step);
   return canBeMissing(step) && (isDated(step) || canOutlast([step], LONG_SILENCE));
+}
+
+/** Returns true for moves in different blocks of a race, where a sleep is the other's deadline. */
+function areRivals(one: Move, other: Move): boolean {
+  const blockOf = ({ step, within }: Move, race: GlobalStep<unknown>): number =>
+    partsOf(race).findIndex(({ steps }) => [step, ...within].some((each) => steps.includes(each)));
+  return one.within.some(
+    (each) =>
+      isRace(each) && other.within.includes(each) && blockOf(one, each) !== blockOf(other, each),
+  );
+}
+
+function isLong(step: GlobalStep<unknown>): boolean {
+  return step.verb === "wait" && (isDated(step) || canOutlast([step], LONG_SLEEP));
 }

@@ -46,7 +46,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "after the first checkpoint, not even the result. The option changes the " +
       "digest. To do without it, write // @allow AURA1433 in the loop's options.",
   },
-  AURA1434: {
+  AURA1435: {
     rule: "risk",
     title: "A session whose last required message is missing undoes its side effects.",
     explanation:
@@ -54,7 +54,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "count when the devices decide whether to undo. A role that does not wait for such a " +
       "message can complete, and that keeps every side effect. Let the message's receiver answer " +
       "with a required message to everyone. If a server always plays a single-device role, it " +
-      "decides instead: write // @allow AURA1434 in the message's options.",
+      "decides instead: write // @allow AURA1435 in the message's options.",
   },
   AURA1530: {
     rule: "risk",
@@ -105,8 +105,8 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "A message without a schema needs no action, and is then sent at once: an optional Cancel " +
       "always cancels. With a schema, the compiler requires an action. The generator cannot see " +
       "passed actions, so if the role passes ask or a function, write // @allow AURA1631 in the " +
-      "step's options. An acknowledgement is exempt, and is known by its label, such as Ack, " +
-      "Received or Heartbeat, or Ok or Done in a reply.",
+      "step's options. An acknowledgement is exempt, and is known by its label, such as Ack " +
+      "or Heartbeat, or Received, Ok or Done in a reply.",
   },
   AURA1632: {
     rule: "risk",

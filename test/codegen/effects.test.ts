@@ -117,6 +117,10 @@ describe("a pause before a commit point", () => {
         send("Paid", "bank", "shop"),
       ),
       loop("atMost: 12", charge, month, invoice, goOn),
+      loop("atMost: 12", charge, month, goOn),
+      loop("atMost: 12", charge, race, goOn),
+      loop("atMost: 30", sleep("Sleep", "shop", 'epochs: "1d"'), charge, goOn),
+      all(loop("atMost: 12", charge, month, goOn), invoice),
       { steps: stream(charge, call(), invoice), callee: month },
       { steps: stream(call()), callee: all(charge, race, invoice) },
       {
@@ -134,6 +138,7 @@ describe("a pause before a commit point", () => {
   judge(
     [],
     [
+      all(loop("atMost: 3", charge, sleep("Sleep", "shop", 'epochs: "5m"'), goOn), invoice),
       stream(charge, invoice, month),
       stream(charge, invoice, race),
       stream(month, charge, invoice),
@@ -147,7 +152,6 @@ describe("a pause before a commit point", () => {
       stream(charge, tell("Bill", "shop"), tell("Agree", "buyer", "commits: true"), month),
       stream(tell("Charge", "shop", "once: true, commits: true"), month),
       all(charge, race, invoice),
-      all(loop("atMost: 12", charge, month, goOn), invoice),
       { steps: stream(call(), month), callee: all(charge, invoice) },
       {
         steps: loop(
@@ -179,7 +183,7 @@ describe("a last message that does not count", () => {
   const notes = step("collect", "Note*?", 'by: "buyer", schema: z.int(), atLeast: "all"');
 
   judge(
-    ["Pay AURA1434"],
+    ["Pay AURA1435"],
     [
       all(order, pay),
       all(offer, note, hold, pay),
@@ -201,8 +205,8 @@ describe("a last message that does not count", () => {
       { steps: all(hold, offer, shares), roles: FAMILY },
     ],
   );
-  judge(["Sub AURA1434"], [{ steps: all(order, call()), callee: pay }]);
-  judge(["Pay || Borrow AURA1434"], [all(order, race("buyer"))]);
+  judge(["Sub AURA1435"], [{ steps: all(order, call()), callee: pay }]);
+  judge(["Pay || Borrow AURA1435"], [all(order, race("buyer"))]);
 
   judge(
     [],
@@ -244,13 +248,28 @@ describe("an empty message", () => {
       ]),
       empty("Heartbeat?"),
       {
-        steps: tell("Lead?", "buyer", "only: ({ participants }) => participants.buyer[0], failover: true"),
+        steps: tell(
+          "Lead?",
+          "buyer",
+          "only: ({ participants }) => participants.buyer[0], failover: true",
+        ),
         roles: FAMILY,
       },
       all(step("local", "Work", 'at: "buyer", result: z.int()'), race("Finish")),
     ],
   );
-  for (const label of ["Cancel", "Accept", "Backorder", "Acquit"])
+  for (const label of [
+    "Cancel",
+    "Accept",
+    "Backorder",
+    "Acquit",
+    "Delivered",
+    "NotDelivered",
+    "NotReceived",
+    "RequestReceipt",
+    "NoAck",
+    "Nack",
+  ])
     judge([`${label} AURA1631`], [all(data, empty(`${label}?`)), all(data, race(label))]);
   judge(["Done AURA1631"], [empty("Done?")]);
 });

@@ -195,13 +195,13 @@ export const protectionCases = [
     says: "poll.ts:7:6: step Next: 'Rest' comes between 'Charge' and its commit point 'Invoice', so a cancellation or failure there undoes or reports 'Charge', however late it comes. Commit right after 'Charge', before 'Rest', with a required message of a single-device role outside any race. If this is intended, write // @allow AURA1431 in the options of 'Next'. (AURA1431)",
   },
   {
-    code: "AURA1434",
+    code: "AURA1435",
     text: polling("Hold . Ack? . Pay", [
       '.broadcast("Hold", { by: "clerk", once: true })',
       '.send("Ack", { by: "clerk", to: "voter", onTimeout: "absent" })',
       '.send("Pay", { by: "clerk", to: "voter" })',
     ]),
-    says: "poll.ts:9:7: step Pay: among peers, 'Hold' is kept even if 'Pay' never comes: 'clerk' has the optional message 'Ack', so its messages do not count, and 'chair' can complete without it. After it, let 'voter' send a required message to everyone, such as a receipt. If a server always plays a single-device role, and so decides, write // @allow AURA1434 in the options of 'Pay'. (AURA1434)",
+    says: "poll.ts:9:7: step Pay: among peers, 'Hold' is kept even if 'Pay' never comes: 'clerk' has the optional message 'Ack', so its messages do not count, and 'chair' can complete without it. After it, let 'voter' send a required message to everyone, such as a receipt. If a server always plays a single-device role, and so decides, write // @allow AURA1435 in the options of 'Pay'. (AURA1435)",
   },
 ] as const;
 

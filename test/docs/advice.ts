@@ -269,7 +269,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     "Add checkpointEvery: 8",
     ["write // @allow AURA1433", ["{ atMost: 500 }", "{ // @allow AURA1433\natMost: 500 }"]],
   ],
-  AURA1434: ["let 'bank' send a required message to everyone"],
+  AURA1435: ["let 'bank' send a required message to everyone"],
   AURA1501: ['Add helper: "…" to roles'],
   AURA1502: [
     "Remove it from roles",

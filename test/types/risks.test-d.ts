@@ -21,7 +21,7 @@ choreography("rent", { ...dated, session: "rec Month { Charge . Invoice . Sleep 
   )
   .returns("nothing");
 
-// AURA1434 and AURA1631: a receipt follows the last message, and the optional one has a schema.
+// AURA1435 and AURA1631: a receipt follows the last message, and the optional one has a schema.
 const order = choreography("order", { ...head, session: "Note? . Pay . Receipt" })
   .send("Note", { by: "buyer", to: "bank", schema, onTimeout: "absent" })
   .send("Pay", { by: "buyer", to: "bank", schema, once: true });

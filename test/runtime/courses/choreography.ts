@@ -166,6 +166,6 @@ export const whisper = choreography("whisper", {
   sealed: false,
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
-  // @allow AURA1434
+  // @allow AURA1435
   .send("Word", { by: "guest", to: "guest", schema: text(), only: () => "cy", toOnly: () => "bob" })
   .returns("nothing");

@@ -66,7 +66,7 @@ export const tender = choreography("tender", {
 })
   .broadcast("Open", { by: "host" })
   .broadcast("Pay", { by: "buyer", schema: text(), once: true })
-  // @allow AURA1434
+  // @allow AURA1435
   .distribute("Ship", { by: "seller", to: "buyer", schema: text(), atLeast: 1 })
   .returns("nothing");
 
