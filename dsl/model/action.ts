@@ -289,7 +289,7 @@ interface MemberStreams<Field extends string> {
 
 /** The members of the union `Part` that are not string literals: only a literal makes a required key. */
 type Variable<Part> = Part extends string
-  ? Partial<Record<Part, Part>> extends Record<Part, Part>
+  ? Partial<Record<Part, unknown>> extends Record<Part, unknown>
     ? Part
     : never
   : Part;
