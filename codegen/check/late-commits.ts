@@ -45,7 +45,7 @@ export function lateCommitRisks(global: Callee): readonly Risk[] {
       step: loop,
       what:
         commit === undefined
-          ? `the loop sleeps at '${pause}' and repeats without a commit point, so a cancellation or failure undoes or reports '${step.label}' of earlier iterations too`
+          ? `the loop pauses at '${pause}' and repeats without a commit point, so a cancellation or failure undoes or reports '${step.label}' of earlier iterations too`
           : `'${pause}' comes between '${step.label}' and its commit point '${commit}', so a cancellation or failure there undoes or reports '${step.label}', however late it comes`,
       todo: `Commit right after '${step.label}', before '${pause}', with a required message of a single-device role outside any race`,
     }));
@@ -70,7 +70,11 @@ function sleepUncommitted(
   const reached = movesBeforeCommit(moves, effect);
   const sleep = movesAmong(repeated, moves).find(
     (move) =>
-      reached.has(move) && isPause(move.step) && isLong(move.step) && !areRivals(move, effect),
+      move !== effect &&
+      reached.has(move) &&
+      isPause(move.step) &&
+      isLong(move.step) &&
+      !areRivals(move, effect),
   );
   return sleep && reached.has(effect) ? { pause: sleep.step.label } : undefined;
 }
@@ -170,6 +174,9 @@ function areRivals(one: Move, other: Move): boolean {
   );
 }
 
+/** A pause at a message is long by its definition, and a race is as long as its steps. */
 function isLong(step: GlobalStep<unknown>): boolean {
-  return step.verb === "wait" && (isDated(step) || canOutlast([step], LONG_SLEEP));
+  return (
+    isEventStep(step) || (step.verb === "wait" && (isDated(step) || canOutlast([step], LONG_SLEEP)))
+  );
 }
