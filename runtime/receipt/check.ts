@@ -79,6 +79,9 @@ export function verifyReceipt(text: string): { readonly receipt: Receipt; readon
     throw tooNewError(`format version ${versionOf(given)}`);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw invalidReceipt("the file is not a receipt of a supported version");
+  // `JSON.parse` keeps the last of two equal keys, while a person reads the first.
+  if (keyCount(text) !== keyCount(JSON.stringify(given)))
+    throw invalidReceipt("it has a field twice");
   const { roster, votes, events } = reading.output.proof;
   const proof = {
     roster: decodeRosterHex(roster),
@@ -128,6 +131,11 @@ function notTextError(): ProtocolError {
     what: "the receipt was passed as an object",
     todo: "Pass its JSON text: JSON.stringify(receipt)",
   });
+}
+
+function keyCount(json: string): number {
+  const strings = json.match(/"[^"\\]*(?:\\.[^"\\]*)*"\s*:?/g) ?? [];
+  return strings.filter((each) => each.endsWith(":")).length;
 }
 
 function parsed(text: string): unknown {

@@ -66,6 +66,11 @@ it.each([
     );
 });
 
+it("refuses a field that a later one of the same name hides", () => {
+  const twice = text.replace("{", '{ "outcome": { "status": "aborted" },');
+  expect(() => checkReceipt(twice, known)).toThrow("it has a field twice");
+});
+
 it("says to pass the text of a receipt that was parsed", () => {
   for (const check of [checkReceipt, upgradeReceipt])
     expect(() => check(JSON.parse(text) as never)).toThrow(/as an object\. Pass its JSON text/);
