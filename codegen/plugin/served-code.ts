@@ -46,11 +46,18 @@ export class ServedCode {
     const calls = [...this.#calls.values()].flat();
     const runsOn = (host: HostCall["host"], role: Role): boolean =>
       calls.some((call) => call.host === host && call.roles.includes(role));
+    const hides = (host: HostCall["host"]): boolean =>
+      calls.some((call) => call.host === host && call.passed.size === 0);
+    // Behind a wrapper of `serve`, the server plays the roles that its clients leave.
+    const isLeftToServer = ({ choreography }: Role): boolean =>
+      hides("serve") &&
+      !hides("connect") &&
+      allRoles.some((each) => each.choreography === choreography && runsOn("connect", each));
     // A role that a client plays needs its code there, even if some server plays it too.
     const served = allRoles.filter(
       (each) =>
         isNamed(named, each.choreography.global.name, each.role) ||
-        (runsOn("serve", each) && !runsOn("connect", each)),
+        ((runsOn("serve", each) || isLeftToServer(each)) && !runsOn("connect", each)),
     );
     const clientsBeside = ({ choreography }: Role): readonly Role[] =>
       allRoles.filter((each) => each.choreography === choreography && !served.includes(each));

@@ -8,8 +8,8 @@ import { server, shop } from "./shop.ts";
 
 const refusal = "holds actions of 'shop'";
 
-function build(options: esbuild.BuildOptions) {
-  const { folder } = shop({ "src/server.ts": server });
+function build(options: esbuild.BuildOptions, files: Record<string, string> = {}) {
+  const { folder } = shop({ "src/server.ts": server, ...files });
   const result = esbuild.build({
     absWorkingDir: folder,
     outdir: "out",
@@ -33,6 +33,19 @@ it.each<[string, esbuild.BuildOptions]>([
   ["a page beside a server", { entryPoints: { server: "src/server.ts", page: "src/page.ts" } }],
 ])("refuses %s", async (_, options) => {
   await expect(build(options).result).rejects.toThrow(refusal);
+});
+
+it("refuses a page whose server hides its role in a wrapper", async () => {
+  const { result } = build(
+    { entryPoints: ["src/page.ts"] },
+    {
+      "src/server.ts": `import { serve } from "aura-choreography/server";
+export const host = (protocol: never, role: string) => serve(protocol, { role });`,
+      "src/client.ts": `import { connect } from "aura-choreography/client";
+export const open = (protocol: never) => connect(protocol, { role: "customer" });`,
+    },
+  );
+  await expect(result).rejects.toThrow(refusal);
 });
 
 it("leaves no bundle if an earlier plugin loads the files", async () => {
