@@ -86,4 +86,4 @@ export interface InputsOption<
  * Always evaluates to `unknown`, but lets the compiler infer `T`. This keeps `T` out of error
  * messages.
  */
-type Inferred<T> = [T] extends [never] ? T : unknown;
+export type Inferred<T> = [T] extends [never] ? T : unknown;

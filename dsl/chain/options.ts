@@ -20,6 +20,7 @@ import type { Everyone } from "../model/role.ts";
 import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../model/secret.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { Halted } from "./halted.ts";
+import type { Inferred } from "./call-options.ts";
 import type { Interrupts } from "./race.ts";
 
 /**
@@ -74,7 +75,7 @@ export interface EventOptions<
    * `true` encrypts the payload with HPKE, so that only its receiving device can read it. With `false`, every
    * participant can. A choreography with a family or a third role must say which, here or in the header.
    */
-  readonly sealed?: Sealed;
+  readonly sealed?: boolean & Inferred<Sealed>;
   /** Computes the payload on the sender, from the values that its role knows. Omit it to pass it in `actions`. */
   readonly payload?: (
     context: PayloadContext<H, Facts, By, Beside>,

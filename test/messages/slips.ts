@@ -180,7 +180,7 @@ const samples: readonly Sample[] = [
     session: "Ask?",
     verb: "send",
     label: "Ask",
-    options: { ...sent, ...late, to: ['"clerk"', '"chair"', '"guest"'], sealed: ["true", "false"] },
+    options: { ...sent, ...late, to: ['"clerk"', '"chair"', '"guest"'], sealed: ["true", "5"] },
     optional: ["once", "undo", "retry", "accept", "payload", "sealed"],
   },
   {
@@ -199,7 +199,7 @@ const samples: readonly Sample[] = [
       ...late,
       to: ['"voter"', '"guest"'],
       atLeast: ['"all"', '"most"'],
-      sealed: ["true", "false"],
+      sealed: ["true", "5"],
     },
     optional: ["once", "undo", "retry", "accept", "payload", "sealed"],
   },
@@ -335,7 +335,13 @@ const samples: readonly Sample[] = [
     },
     optional: ["params", "inputs"],
   },
-  { session: "Audit", verb: "call", label: "Audit", options: nested },
+  {
+    session: "Audit",
+    verb: "call",
+    label: "Audit",
+    options: { ...nested, sealed: ["false", "true"] },
+    optional: ["sealed"],
+  },
   {
     session: "Audit?",
     verb: "call",
@@ -347,14 +353,16 @@ const samples: readonly Sample[] = [
     verb: "acquire",
     label: "Take",
     end: `.release("Give", ${keys})`,
-    options: { lock: ['"keys"', "5"], ...nested },
+    options: { lock: ['"keys"', "5"], ...nested, sealed: ["false", "true"] },
+    optional: ["sealed"],
   },
   {
     session: "Take . Give",
     verb: "release",
     label: "Give",
     before: `.acquire("Take", ${keys})`,
-    options: { lock: ['"keys"', '"doors"'], ...nested },
+    options: { lock: ['"keys"', '"doors"'], ...nested, sealed: ["false", "true"] },
+    optional: ["sealed"],
   },
   {
     session: "abort",
@@ -377,7 +385,8 @@ export const Asked = event("Asked", record({ text: text() }), "device");
 export const ask = () => ({ text: "" });
 export const isFair = () => accepted;
 export const head = {
- sealed: false,  roles: { chair: one, clerk: one, voter: many },
+  roles: { chair: one, clerk: one, voter: many },
+  sealed: false,
   params: type<{ readonly rounds: number; readonly topic: string }>(),
   abort: event("Abandoned", abortPayload, "device"),
 } as const;
