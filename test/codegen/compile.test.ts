@@ -7,7 +7,14 @@ import { edited, rightSource } from "./workbench.ts";
 const sources = openProject();
 // The file is not on disk, so its import does not resolve.
 const compiled = (text: string, taken?: Set<string>) =>
-  compile(sources.createSourceFile("/poll/choreography.ts", text.replace('"./parts.ts";', "$& // @allow AURA1809"), { overwrite: true }), taken);
+  compile(
+    sources.createSourceFile(
+      "/poll/choreography.ts",
+      text.replace('"./parts.ts";', "$& // @allow AURA1809"),
+      { overwrite: true },
+    ),
+    taken,
+  );
 
 describe("a file of choreographies", () => {
   it("compiles to what each role does", () => {

@@ -51,7 +51,11 @@ it.each([
   ],
   [
     "Take . rec Next { { More . Next | Stop } } . Give",
-    [acquire("Take", "keys", '() => ({ operation: "door" })'), untilStop("Next", "More", "Stop"), release()],
+    [
+      acquire("Take", "keys", '() => ({ operation: "door" })'),
+      untilStop("Next", "More", "Stop"),
+      release(),
+    ],
     `it runs under the lock 'keys'. ${CALL_IT}`,
   ],
   [
