@@ -85,7 +85,7 @@ const bundlers: Readonly<Record<string, () => unknown>> = {
       entry,
       externals: external,
       output: { path: resolve("out"), filename: "main.js" },
-      resolve: { extensionAlias: { ".js": [".ts", ".js"] } },
+      resolve: { extensionAlias: { ".js": [".ts", ".js"] }, alias: { rules: false } },
       module: { rules: [{ test: /\.ts$/, loader: "./loader.cjs", options: { transformer } }] },
       plugins: [forWebpack()],
     }).watch({}, (error, stats) => report(error ? [error] : (stats?.compilation.errors ?? [])));
