@@ -22,7 +22,7 @@ export function polling(
   return `import { choreography, everyone, many, one } from "aura-choreography/dsl";
 ${callees.join("\n")}
 export const MINUTE = 60; ${more}
-export const poll = choreography("poll", { roles: { chair: one, clerk: one, voter: many }, session: "${session}", within: 10, sealed: false })
+export const poll = choreography("poll", { roles: { chair: one, clerk: one, voter: many }, sealed: false, session: "${session}", within: 10 })
 ${steps.join("\n")}
 .returns("${result}");
 `;

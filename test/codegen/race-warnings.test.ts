@@ -183,10 +183,15 @@ describe("between a commit point and a later side effect", () => {
 });
 
 it.each([
-  [END, "once: true", ["Due AURA1633"]],
+  [END, "once: true, commits: true", ["Due AURA1633"]],
   [END, "", []],
-  ["until: ({ params, turn }) => new Date(+params.end + turn * 1e9)", "once: true", []],
-  ["until: ({ Rent }) => new Date(Rent)", "once: true", []],
+  [
+    "until: ({ params, turn }) => new Date(+params.end + turn * 1e9)",
+    "once: true, commits: true",
+    [],
+  ],
+  ["until: ({ Rent }) => new Date(Rent)", "once: true, commits: true", []],
+  ["until: ({ Rent }) => new Date(Rent)", "once: true", ["Loop AURA1431"]],
 ])("a loop that sleeps with %s after a step with '%s' gets %j", (date, effect, warnings) =>
   expect(
     found(
