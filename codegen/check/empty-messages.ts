@@ -22,7 +22,7 @@ interface Suspect {
 
 /** The labels that only say that a message has arrived, or that its sender is online. */
 const RECEIPT =
-  /^(?:(?!No[nt]?[A-Z]|Un|Neg)\w*(?:Ack(?:ed|nowledged?|nowledge?ment)?|ACK)|Ack[A-Z]\w*|Ping|Pong|Alive|Heartbeat|Online)\d*$/;
+  /^(?:(?!No[nt]?[A-Z]|Un|Neg)(?:\w*[a-z])?Ack(?:ed|nowledged?|nowledge?ment)?|ACK|Ping|Pong|(?:Keep|Still)?Alive|Heartbeat(?:Reply)?|Online)\d*$/;
 /** The labels that say so in a reply, and may be a decision elsewhere. */
 const REPLY =
   /^(?:Received|Receipt|Got|GotIt|Seen|Noted|Thanks|Ok|OK|Done|Ready|Read|Stored|Saved|Written|Applied|Synced|Here|Present)\d*$/;

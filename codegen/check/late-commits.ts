@@ -21,6 +21,9 @@ const LONG_SILENCE = "1d";
 /** The length above which a sleep is a period of a subscription, and not a pause before another attempt. */
 const LONG_SLEEP = "12h";
 
+/** The length above which a required message's own deadline is such a period, and not the time for an answer. */
+const LONG_DEADLINE = "14d";
+
 /** Returns at most one risk for each loop. A callee's loops are checked with the callee. */
 export function lateCommitRisks(global: Callee): readonly Risk[] {
   const moves = movesOf(global);
@@ -48,6 +51,9 @@ export function lateCommitRisks(global: Callee): readonly Risk[] {
           ? `the loop pauses at '${pause}' and repeats without a commit point, so a cancellation or failure undoes or reports '${step.label}' of earlier iterations too`
           : `'${pause}' comes between '${step.label}' and its commit point '${commit}', so a cancellation or failure there undoes or reports '${step.label}', however late it comes`,
       todo: `Commit right after '${step.label}', before '${pause}', with a required message of a single-device role outside any race`,
+      ...(commit === undefined && {
+        unless: "the iterations are attempts or reminders, or are meant to be undone together",
+      }),
     }));
 }
 
@@ -69,12 +75,7 @@ function sleepUncommitted(
   if (loop.atMost === UNTIL_CANCELLED) return undefined;
   const reached = movesBeforeCommit(moves, effect);
   const sleep = movesAmong(repeated, moves).find(
-    (move) =>
-      move !== effect &&
-      reached.has(move) &&
-      isPause(move.step) &&
-      isLong(move.step) &&
-      !areRivals(move, effect),
+    (move) => move !== effect && reached.has(move) && isLong(move.step) && !areRivals(move, effect),
   );
   return sleep && reached.has(effect) ? { pause: sleep.step.label } : undefined;
 }
@@ -174,9 +175,13 @@ function areRivals(one: Move, other: Move): boolean {
   );
 }
 
-/** A pause at a message is long by its definition, and a race is as long as its steps. */
+/** Returns true for a step that can make an iteration a period of a subscription. A race counts by its steps. */
 function isLong(step: GlobalStep<unknown>): boolean {
+  if (step.verb === "wait")
+    return isPause(step) && (isDated(step) || canOutlast([step], LONG_SLEEP));
+  if (!isEventStep(step)) return false;
   return (
-    isEventStep(step) || (step.verb === "wait" && (isDated(step) || canOutlast([step], LONG_SLEEP)))
+    isPause(step) ||
+    (!step.isHeadWithin && !isDated(step) && !step.interrupts && canOutlast([step], LONG_DEADLINE))
   );
 }

@@ -90,6 +90,7 @@ describe("a pause before a commit point", () => {
   const month = sleep("Sleep", "shop");
   const skip = tell("Skip", "buyer", "schema: z.int(), interrupts: true");
   const race = together([month, skip], "shop");
+  const renew = tell("Renew", "buyer", 'schema: z.int(), within: "30d"');
   const goOn = either("shop", all(tell("More", "shop"), again), tell("Stop", "shop"));
   const paid = all(effect("Charge", "bank"), send("Paid", "bank", "shop"));
 
@@ -119,6 +120,8 @@ describe("a pause before a commit point", () => {
       loop("atMost: 12", charge, month, invoice, goOn),
       loop("atMost: 12", charge, month, goOn),
       loop("atMost: 12", charge, race, goOn),
+      loop("atMost: 12", charge, renew, goOn),
+      loop("atMost: 12", charge, together([renew, skip], "shop"), goOn),
       loop("atMost: 12", charge, tell("Quit?", "buyer", 'schema: z.int(), within: "30d"'), goOn),
       { steps: loop("atMost: 12", charge, call(), goOn), callee: month },
       { steps: loop("atMost: 12", call(), month, goOn), callee: charge },
@@ -250,6 +253,7 @@ describe("an empty message", () => {
         all(data, race(label)),
       ]),
       empty("Heartbeat?"),
+      empty("KeepAlive?"),
       {
         steps: tell(
           "Lead?",
@@ -272,6 +276,10 @@ describe("an empty message", () => {
     "RequestReceipt",
     "NoAck",
     "Nack",
+    "NACK",
+    "NAck",
+    "ROLLBACK",
+    "AckFailed",
   ])
     judge([`${label} AURA1631`], [all(data, empty(`${label}?`)), all(data, race(label))]);
   judge(["Done AURA1631"], [empty("Done?")]);
