@@ -17,6 +17,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   ],
   AURA1004: [
     "Write it with collect",
+    ["remove the '*' in the session", ["Answer*", "Answer"]],
     [
       "distribute",
       [

@@ -149,6 +149,7 @@ export const ${name}Caller = choreography("calls-${name.toLowerCase()}", {
   rerun: true,
 })
   .call("Inner", {
+    // @allow AURA1532: these callers are only compiled
     choreography: ${name},
     roles: { ${roles.replaceAll(/(\w+)\*?/g, '$1: "$1",')} },
     params: (): never => JSON.parse("{}") as never,

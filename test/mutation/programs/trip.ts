@@ -58,12 +58,14 @@ export const trip = choreography("trip", {
   .check("Seen", { at: "clerk", of: "Ask" })
   .release("Unlock", {
     lock: "trip",
+    // @allow AURA1530
     choreography: locking,
     sealed: false,
     roles: { chair: "agent", member: "member" },
     params: ({ Ask }) => ({ place: Ask.place }),
   })
   .call("Audit", {
+    // @allow AURA1532
     choreography: locking,
     sealed: false,
     roles: { chair: "clerk", member: "member" },
