@@ -218,7 +218,7 @@ export function reachableFrom(
   return reached;
 }
 
-function fileOf(node: ts.Node): string {
+export function fileOf(node: ts.Node): string {
   return resolve(placeOfNode(node).file);
 }
 

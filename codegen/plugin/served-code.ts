@@ -3,13 +3,13 @@ import { existsSync } from "node:fs";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { ts } from "ts-morph";
 import type { Project } from "ts-morph";
-import { codeOf, reachableFrom } from "../check/leaks.ts";
+import { codeOf, fileOf, reachableFrom } from "../check/leaks.ts";
 import { openProject } from "../compile.ts";
 import { roleProtocolFile, scriptFile } from "../files/script-names.ts";
 import { sourceOfBuilt } from "../project/built-files.ts";
 import { entriesOf } from "../project/generated-files.ts";
 import { graphOf } from "../reach/graph.ts";
-import { generatedFolder, placeOfNode } from "../read/source.ts";
+import { generatedFolder } from "../read/source.ts";
 import { actionsOnlyOf, sourceFileOf } from "../write/role-code.ts";
 import type { Role } from "../write/role-code.ts";
 import { hostCallsIn } from "./host-calls.ts";
@@ -217,8 +217,4 @@ function frozenEntriesOf(
       instead: join(frozen, name, client),
     }))
     .filter(({ instead }) => existsSync(instead));
-}
-
-function fileOf(node: ts.Node): string {
-  return resolve(placeOfNode(node).file);
 }
