@@ -1,7 +1,7 @@
 /** The forms that the generator advises for a risk are well typed, with the actions that they need. */
 import { expectAssignable, expectError } from "tsd";
 import * as z from "zod";
-import { accepted, choreography, everyone, one, uncounted } from "../../dsl/index.ts";
+import { accepted, choreography, everyone, many, one, uncounted } from "../../dsl/index.ts";
 
 const head = { roles: { shop: one, buyer: one, bank: one }, within: "1h", sealed: true } as const;
 const dated = { ...head, params: z.object({ due: z.date() }) };
@@ -65,3 +65,39 @@ choreography("book", { ...head, session: "Book . Due" })
   })
   .wait("Due", { at: everyone, until: () => new Date(Date.UTC(2030, 0, 2)) })
   .returns("nothing");
+
+// AURA1530 to AURA1533: one name, a release by another choreography, and a lease that outlasts the wait.
+const lockHead = { roles: { holder: one }, session: "Mark", within: "1m" } as const;
+const take = choreography("take", { ...lockHead, params: z.object({ lease: z.int() }) })
+  .broadcast("Mark", { by: "holder" })
+  .returns("nothing");
+const give = choreography("give", lockHead).broadcast("Mark", { by: "holder" }).returns("nothing");
+const door = { lock: "door", roles: { holder: "shop" } } as const;
+const held = choreography("held", { ...head, session: "Take . Rest . Give" })
+  .acquire("Take", { ...door, choreography: take, params: () => ({ lease: 600 }) })
+  .wait("Rest", { at: "shop", epochs: "5m" });
+held.release("Give", { ...door, choreography: give, params: () => ({}) }).returns("nothing");
+expectError(
+  held.release("Give", { ...door, lock: "bolt", choreography: give, params: () => ({}) }),
+);
+
+// AURA1630 and AURA1632: everyone waits for vetoes, and a deadline outlasts the step before it.
+choreography("vote", {
+  ...head,
+  roles: { ...head.roles, voter: many },
+  session: "Rest . Approve . Notify",
+})
+  .wait("Rest", { at: everyone, epochs: "2d", vetoedBy: "voter" })
+  .send("Approve", { by: "shop", to: "bank", schema, within: "3d" })
+  .send("Notify", { by: "bank", to: "buyer", schema, within: "4d" })
+  .returns("nothing");
+
+// AURA1809 and AURA1812: an allow comment is no option, and a step whose action is passed keeps its type.
+choreography("price", {
+  // @allow AURA1809
+  ...head,
+  session: "Price . Order",
+})
+  .broadcast("Price", { by: "shop", schema })
+  .broadcast("Order", { by: "buyer", schema, payload: ({ Price }) => Price * 2 })
+  .returns("Order");
