@@ -23,8 +23,6 @@ import { newerMessage } from "../value/newer-message.ts";
 import { inFormat1Wording } from "./format1-wording.ts";
 
 const hex = v.string();
-/** What a receipt of any version has, unlike other JSON with a `version`. */
-const withProof = v.object({ proof: v.unknown() });
 const withDoubts = v.object({ doubts: v.array(v.string()) });
 const shape = v.object({
   version: v.picklist([1, 2]),
@@ -75,7 +73,7 @@ export function upgradeReceipt(text: string, { keys = {} }: CheckOptions = {}): 
 export function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
   const given = parsed(text);
   if (given === undefined && isPlainObject(text)) throw notTextError();
-  if (v.is(withProof, given) && versionOf(given) > currentWording.version)
+  if (versionOf(given) > currentWording.version)
     throw tooNewError(`format version ${versionOf(given)}`);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw invalidReceipt("the file is not a receipt of a supported version");
