@@ -3,7 +3,7 @@
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { withStorageErrors } from "../../hosts/device/disk/storage.ts";
-import { platformOf } from "../../hosts/device/home/platform.ts";
+import { platformOf } from "../../hosts/device/folder/platform.ts";
 import type { HomeFolder } from "../../hosts/device/index.ts";
 import { hasFile, writeWhole } from "../../runtime/platform/files.ts";
 import type { Files } from "../../runtime/platform/files.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { KeyStore } from "../../hosts/device/disk/key-store.ts";
 import { keysFolder, unlock } from "../../hosts/device/disk/ledger-readers.ts";
 import { isKeyChangeCommitted } from "../../hosts/device/disk/vault-key.ts";
-import { readAccount } from "../../hosts/device/home/folder.ts";
+import { readAccount } from "../../hosts/device/folder/folder.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
 import type { LedgerAccess } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";

@@ -29,23 +29,18 @@ export type { SignOptions } from "./account/operations/sign.ts";
 export type { TicketOptions } from "./account/operations/tickets.ts";
 export { BurnFolder } from "./disk/burn-folder.ts";
 export { Home } from "./home/home.ts";
-export { createAccount, hasAccount, joinAccount, needsPassphrase } from "./home/create.ts";
-export type { JoiningFolder } from "./home/create.ts";
-export type { HomeFolder } from "./home/folder.ts";
-export type { Handler, HandlerAnswer } from "./home/handlers.ts";
-export type { DeviceRecovery, InviteOptions } from "./home/invitations.ts";
-export type {
-  CheckKitOptions,
-  KitOptions,
-  RecoveryKit,
-  RevokeKitOptions,
-} from "./home/kits/calls.ts";
-export { recoverAccount } from "./home/kits/recover-account.ts";
-export type { KitWords } from "./home/kits/recover-account.ts";
+export { createAccount, hasAccount, joinAccount, needsPassphrase } from "./folder/create.ts";
+export type { JoiningFolder } from "./folder/create.ts";
+export type { HomeFolder } from "./folder/folder.ts";
+export type { Handler, HandlerAnswer } from "./sessions/handlers.ts";
+export type { DeviceRecovery, InviteOptions } from "./members/invitations.ts";
+export type { CheckKitOptions, KitOptions, RecoveryKit, RevokeKitOptions } from "./kits/calls.ts";
+export { recoverAccount } from "./kits/recover-account.ts";
+export type { KitWords } from "./kits/recover-account.ts";
 export type { KitStatus } from "./account/kits/status.ts";
-export type { LostOptions } from "./home/lost.ts";
-export type { OpenHomeOptions } from "./home/options.ts";
-export type { Players } from "./home/players.ts";
+export type { LostOptions } from "./members/lost.ts";
+export type { OpenHomeOptions } from "./folder/options.ts";
+export type { Players } from "./sessions/players.ts";
 export type { SecretStore } from "./home/secrets.ts";
 export type { HomeChange, HomeStatus } from "./home/status.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { createAccount, needsPassphrase } from "../../hosts/device/index.ts";
-import { platformOf } from "../../hosts/device/home/platform.ts";
+import { platformOf } from "../../hosts/device/folder/platform.ts";
 import { writeWhole } from "../../runtime/platform/files.ts";
 import { savedCooldown } from "../../cli/device/cooldown.ts";
 import { Questions } from "../../cli/device/questions.ts";

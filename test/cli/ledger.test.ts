@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as Automerge from "@automerge/automerge";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
-import { saveAccount, openKeyStore } from "../../hosts/device/home/folder.ts";
+import { saveAccount, openKeyStore } from "../../hosts/device/folder/folder.ts";
 import { addLedger } from "../../cli/commands/ledger.ts";
 import { runCommand } from "../../codegen/command.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";

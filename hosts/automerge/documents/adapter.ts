@@ -10,10 +10,10 @@ import type {
 import { EventEmitter } from "eventemitter3";
 import { fits } from "../../../runtime/schema.ts";
 import type { Home } from "../../device/home/home.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { OpenDevice } from "../../device/context/lifecycle.ts";
 import { AccountDocuments } from "./account-documents.ts";
-import { documentCustody } from "../../device/home/documents/custody.ts";
-import { documentId } from "../../device/home/documents/part.ts";
+import { documentCustody } from "../../device/documents/custody.ts";
+import { documentId } from "../../device/documents/part.ts";
 import { EditTracker } from "./edit-tracker.ts";
 import { exportDocuments, importDocuments } from "./export.ts";
 import type { ImportedDocuments } from "./export.ts";

@@ -12,9 +12,9 @@ import { partsOf } from "../../device/account/device.ts";
 import { KEY_ID_BYTES } from "../../device/account/secrets/data-keys.ts";
 import type { DataKey } from "../../device/account/secrets/data-keys.ts";
 import type { Home } from "../../device/home/home.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { OpenDevice } from "../../device/context/lifecycle.ts";
 import { requireHome } from "./require-home.ts";
-import { tryOpening } from "../../device/home/documents/sealed.ts";
+import { tryOpening } from "../../device/documents/sealed.ts";
 
 /**
  * Wraps a storage adapter of automerge-repo, so that it stores only ciphertext. The storage keys, which hold document

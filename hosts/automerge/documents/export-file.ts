@@ -11,9 +11,9 @@ import { newerFormat } from "../../../runtime/format.ts";
 import { boolean, bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
-import { documentId } from "../../device/home/documents/part.ts";
-import type { Part } from "../../device/home/documents/part.ts";
-import { tryDecoding, tryOpening } from "../../device/home/documents/sealed.ts";
+import { documentId } from "../../device/documents/part.ts";
+import type { Part } from "../../device/documents/part.ts";
+import { tryDecoding, tryOpening } from "../../device/documents/sealed.ts";
 
 export interface ExportedDocument {
   readonly id: string;

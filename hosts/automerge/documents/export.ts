@@ -5,10 +5,10 @@
  */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
 import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
-import type { DocumentLibrary } from "../../device/home/documents/library.ts";
-import { partsUpTo } from "../../device/home/documents/part.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
-import { stretch } from "../../device/home/passphrase.ts";
+import type { DocumentLibrary } from "../../device/documents/library.ts";
+import { partsUpTo } from "../../device/documents/part.ts";
+import type { OpenDevice } from "../../device/context/lifecycle.ts";
+import { stretch } from "../../device/folder/passphrase.ts";
 import type { AccountDocuments } from "./account-documents.ts";
 import { readExport, writeExport } from "./export-file.ts";
 import type { ExportedDocument, KeyForSalt } from "./export-file.ts";

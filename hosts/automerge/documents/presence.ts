@@ -8,13 +8,13 @@ import { sealAtRest } from "../../../runtime/crypto/vault.ts";
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
-import { documentChannel } from "../../device/home/documents/fences.ts";
+import { documentChannel } from "../../device/documents/fences.ts";
 import type { RelayTopic } from "../../wire/relay-client.ts";
-import type { DocumentLog } from "../../device/home/documents/log.ts";
-import { documentId } from "../../device/home/documents/part.ts";
-import { PIECE_BYTES } from "../../device/home/documents/pieces.ts";
+import type { DocumentLog } from "../../device/documents/log.ts";
+import { documentId } from "../../device/documents/part.ts";
+import { PIECE_BYTES } from "../../device/documents/pieces.ts";
 import type { EphemeralMessage } from "./paced-port.ts";
-import { tryDecoding, tryOpening } from "../../device/home/documents/sealed.ts";
+import { tryDecoding, tryOpening } from "../../device/documents/sealed.ts";
 
 const AAD = utf8ToBytes("aura/documents/presence/v1");
 

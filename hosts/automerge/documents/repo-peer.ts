@@ -11,10 +11,10 @@ import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { WaitOptions } from "../../../runtime/time/wait-until.ts";
-import type { PartHistory } from "../../device/home/documents/history.ts";
-import type { DocumentLibrary } from "../../device/home/documents/library.ts";
-import { includesAll, partsUpTo } from "../../device/home/documents/part.ts";
-import type { Part } from "../../device/home/documents/part.ts";
+import type { PartHistory } from "../../device/documents/history.ts";
+import type { DocumentLibrary } from "../../device/documents/library.ts";
+import { includesAll, partsUpTo } from "../../device/documents/part.ts";
+import type { Part } from "../../device/documents/part.ts";
 import type { EditTracker } from "./edit-tracker.ts";
 import type { PacedPort } from "./paced-port.ts";
 import {

@@ -6,9 +6,9 @@
  */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
-import type { DocumentLibrary } from "../../device/home/documents/library.ts";
-import type { DocumentLog } from "../../device/home/documents/log.ts";
+import type { OpenDevice } from "../../device/context/lifecycle.ts";
+import type { DocumentLibrary } from "../../device/documents/library.ts";
+import type { DocumentLog } from "../../device/documents/log.ts";
 import type { EditTracker } from "./edit-tracker.ts";
 import { PacedPort } from "./paced-port.ts";
 import { RepoPeer } from "./repo-peer.ts";

@@ -1,7 +1,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Home } from "../../device/home/home.ts";
-import { openDevices } from "../../device/home/lifecycle.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import { openDevices } from "../../device/context/lifecycle.ts";
+import type { OpenDevice } from "../../device/context/lifecycle.ts";
 
 /**
  * Returns the internals of a `Home`, which the package does not export.

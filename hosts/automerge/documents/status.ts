@@ -2,7 +2,7 @@
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import type { DocumentLibrary } from "../../device/home/documents/library.ts";
+import type { DocumentLibrary } from "../../device/documents/library.ts";
 
 /** The state of an account's documents on one device. @tier everyday */
 export interface DocumentsStatus {

@@ -10,8 +10,8 @@ import { noteType } from "../../../runtime/ledger/notes.ts";
 import { bytes, record } from "../../../runtime/schema.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { otherVoters } from "../account/calls.ts";
-import { CATCH_UP_WAIT, CONNECT_WAIT, READING_RELAY } from "./lifecycle.ts";
-import type { OpenDevice } from "./lifecycle.ts";
+import { CATCH_UP_WAIT, CONNECT_WAIT, READING_RELAY } from "../context/lifecycle.ts";
+import type { OpenDevice } from "../context/lifecycle.ts";
 
 /** The mailboxes announce neither that they are up to date nor that an event is stored. */
 const POLL_MS = 100;

@@ -4,7 +4,7 @@ import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { oneByOne } from "../../../runtime/event/one-by-one.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { MEMBER } from "../account/refusal.ts";
-import type { OpenDevice } from "./lifecycle.ts";
+import type { OpenDevice } from "../context/lifecycle.ts";
 import { ruleOutRestore } from "./restore-check.ts";
 
 const MAX_TEXT_LENGTH = 1024;

@@ -3,14 +3,14 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../../runtime/index.ts";
 import type { AccountStatus } from "../account/status.ts";
-import type { RestoreNeed } from "./catch-up.ts";
-import { documentCustody } from "./documents/custody.ts";
-import { forksIn } from "./forks.ts";
-import type { AccountFork } from "./forks.ts";
-import type { OpenDevice } from "./lifecycle.ts";
-import type { LossStatus, Losses } from "./lost.ts";
-import type { OrphanStatus } from "./orphans.ts";
-import { pendingMembership } from "./left-behind.ts";
+import type { RestoreNeed } from "../context/catch-up.ts";
+import { documentCustody } from "../documents/custody.ts";
+import { forksIn } from "../members/forks.ts";
+import type { AccountFork } from "../members/forks.ts";
+import type { OpenDevice } from "../context/lifecycle.ts";
+import type { LossStatus, Losses } from "../members/lost.ts";
+import type { OrphanStatus } from "../context/orphans.ts";
+import { pendingMembership } from "../members/left-behind.ts";
 import { liveMembers } from "../account/sharing.ts";
 
 interface MemberStatus {

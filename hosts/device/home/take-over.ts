@@ -1,8 +1,8 @@
 /** Hands a device over to another tab that has asked for it. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isSuperseded } from "../../../runtime/platform/tab-database.ts";
-import type { OpenDevice } from "./lifecycle.ts";
-import { closeTimeoutMs } from "./options.ts";
+import type { OpenDevice } from "../context/lifecycle.ts";
+import { closeTimeoutMs } from "../folder/options.ts";
 
 export function takenOver(): ProtocolError {
   return new ProtocolError({

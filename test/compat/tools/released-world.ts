@@ -1,7 +1,7 @@
 /** A world whose devices run a release: the built checkout that is the program's first argument. */
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { PLATFORM } from "../../../hosts/device/home/platform.ts";
+import { PLATFORM } from "../../../hosts/device/folder/platform.ts";
 import type { Home } from "../../../hosts/device/index.ts";
 import { World } from "../../hosts/device/world/world.ts";
 

@@ -12,8 +12,8 @@ import type {
 import { vi } from "vitest";
 import * as dataKeys from "../../../../hosts/device/account/secrets/data-keys.ts";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
-import type { Batch } from "../../../../hosts/device/home/documents/batch.ts";
-import { PieceCodec } from "../../../../hosts/device/home/documents/pieces.ts";
+import type { Batch } from "../../../../hosts/device/documents/batch.ts";
+import { PieceCodec } from "../../../../hosts/device/documents/pieces.ts";
 import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
 import { documents } from "../../../../hosts/automerge/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";

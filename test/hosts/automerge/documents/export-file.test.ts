@@ -6,7 +6,7 @@ import { decode } from "cborg";
 import { expect, it } from "vitest";
 import { readExport, writeExport } from "../../../../hosts/automerge/documents/export-file.ts";
 import type { ExportedDocument } from "../../../../hosts/automerge/documents/export-file.ts";
-import { TOMBSTONE } from "../../../../hosts/device/home/documents/part.ts";
+import { TOMBSTONE } from "../../../../hosts/device/documents/part.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { passphraseKeyAsync } from "../../../../runtime/crypto/vault.ts";
 import fixture from "../../../compat/fixtures/export-1.json" with { type: "json" };

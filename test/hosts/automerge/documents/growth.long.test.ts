@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { MESSAGES_PER_TURN } from "../../../../hosts/automerge/documents/paced-port.ts";
 import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
-import { PartHistory } from "../../../../hosts/device/home/documents/history.ts";
+import { PartHistory } from "../../../../hosts/device/documents/history.ts";
 import { pair, reopen } from "./apps.ts";
 
 const MANY = MESSAGES_PER_TURN + 20;

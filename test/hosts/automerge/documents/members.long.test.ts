@@ -1,7 +1,7 @@
 /** Documents when devices are removed and the account is recovered. */
 import { describe, expect, it } from "vitest";
-import { PieceCodec } from "../../../../hosts/device/home/documents/pieces.ts";
-import { fenceTag } from "../../../../hosts/device/home/documents/fences.ts";
+import { PieceCodec } from "../../../../hosts/device/documents/pieces.ts";
+import { fenceTag } from "../../../../hosts/device/documents/fences.ts";
 import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { DAY, World } from "../../device/world/world.ts";

@@ -1,7 +1,7 @@
 /** Documents that were lost with the account's devices, because their data key or the relay's copy is gone. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { dismissUnreadable } from "../../../../hosts/automerge/index.ts";
-import * as logUse from "../../../../hosts/device/home/documents/log-use.ts";
+import * as logUse from "../../../../hosts/device/documents/log-use.ts";
 import { DAY, World } from "../../device/world/world.ts";
 import { appOn, guarded, joinWithoutKeys, pair, pendingOn, recoverOn, reopen } from "./apps.ts";
 

@@ -1,7 +1,7 @@
 /** A removed device's changes in a restored relay. */
 import { expect, it } from "vitest";
 import { World } from "../../device/world/world.ts";
-import { PieceCodec } from "../../../../hosts/device/home/documents/pieces.ts";
+import { PieceCodec } from "../../../../hosts/device/documents/pieces.ts";
 import {
   appOn,
   documentOf,

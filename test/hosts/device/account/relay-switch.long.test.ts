@@ -1,6 +1,6 @@
 /** Each member's status after one of them is opened with another relay. */
 import { expect, it } from "vitest";
-import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import { Scene, of } from "./scene.ts";
 
 const [OLD, NEW] = ["ws://relay.invalid", "ws://new.invalid"];

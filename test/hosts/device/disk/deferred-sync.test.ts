@@ -1,6 +1,6 @@
 /** A device syncs its peers' session events late, but before anything depends on them. */
 import { expect, it, onTestFinished } from "vitest";
-import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
 import { LOGIN, MAIL, Scene, of } from "../account/scene.ts";

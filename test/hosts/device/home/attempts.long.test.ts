@@ -8,7 +8,7 @@ import {
 } from "../../../../hosts/device/index.ts";
 import type { JoiningFolder } from "../../../../hosts/device/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
-import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
+import { PLATFORM, platformOf } from "../../../../hosts/device/folder/platform.ts";
 import { labelled } from "../../../../runtime/crypto/hash.ts";
 import { World } from "../world/world.ts";
 

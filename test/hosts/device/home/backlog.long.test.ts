@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { AccountBacklog } from "../../../../hosts/device/home/backlog.ts";
+import { AccountBacklog } from "../../../../hosts/device/context/backlog.ts";
 import { RelayBacklog } from "../../../../hosts/device/network/backlog.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { MemoryLedger, virtualClock } from "../../../../runtime/index.ts";

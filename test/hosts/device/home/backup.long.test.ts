@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
-import { isCopy, stampFolder } from "../../../../hosts/device/home/stamp.ts";
+import { isCopy, stampFolder } from "../../../../hosts/device/folder/stamp.ts";
 import { changedByHand, publicSide } from "../../../../runtime/index.ts";
 import { nodeFiles } from "../../../../runtime/platform/node-files.ts";
 import { makeDevice } from "../../../runtime/stage.ts";

@@ -8,8 +8,8 @@ import {
 } from "@opentelemetry/sdk-trace-base";
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
-import type { Platform } from "../../../../hosts/device/home/platform.ts";
+import { PLATFORM, platformOf } from "../../../../hosts/device/folder/platform.ts";
+import type { Platform } from "../../../../hosts/device/folder/platform.ts";
 import { rejected } from "../../../../dsl/index.ts";
 import type { RoleActions } from "../../../../dsl/index.ts";
 import { utf8ToBytes } from "../../../../runtime/crypto/hash.ts";

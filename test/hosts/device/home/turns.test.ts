@@ -1,7 +1,7 @@
 /** The order of one page's calls on a folder that stays in use. */
 import { expect, it, onTestFinished } from "vitest";
-import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
-import { acquireFolderMutex } from "../../../../hosts/device/home/folder-mutex.ts";
+import { PLATFORM, platformOf } from "../../../../hosts/device/folder/platform.ts";
+import { acquireFolderMutex } from "../../../../hosts/device/folder/folder-mutex.ts";
 import { flushMicrotasks } from "../../../../runtime/task.ts";
 
 /** A call with a clock of its own, and a function that fires its timer. */

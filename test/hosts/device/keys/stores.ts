@@ -1,6 +1,6 @@
 /** Reads everything that a simulated device has stored, as a thief with its key file would. */
 import { posix } from "node:path";
-import { openKeyStore } from "../../../../hosts/device/home/folder.ts";
+import { openKeyStore } from "../../../../hosts/device/folder/folder.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import { leaksOf } from "../../../protocols/leaks.ts";
 import type { SimulatedHome } from "../world/device.ts";

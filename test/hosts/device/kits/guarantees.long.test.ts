@@ -6,8 +6,8 @@ import { openDataKeys, openKey } from "../../../../hosts/device/account/kits/ope
 import { kitSecrets } from "../../../../hosts/device/account/kits/secrets.ts";
 import { eventsIn } from "../../../../hosts/device/account/kits/succession.ts";
 import { seedOf } from "../../../../hosts/device/account/kits/words.ts";
-import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
-import { findCard, openChannelKeys } from "../../../../hosts/device/home/kits/card-log.ts";
+import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
+import { findCard, openChannelKeys } from "../../../../hosts/device/kits/card-log.ts";
 import { isRecoveryKit } from "../../../../index.ts";
 import { readBatch } from "../../../../hosts/device/network/channel/event-batch.ts";
 import { sealNotice } from "../../../../hosts/device/network/channel/notice.ts";

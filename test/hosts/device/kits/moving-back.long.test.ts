@@ -1,6 +1,6 @@
 /** A relay that the account has left still has an old copy of it, which a kit must not take for the current one. */
 import { expect, it } from "vitest";
-import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import { found } from "../../../runtime/stage.ts";
 import type { World } from "../world/world.ts";
 import { fill, lose, recoverWith, withKit } from "./scene.ts";

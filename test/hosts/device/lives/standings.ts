@@ -1,7 +1,7 @@
 /** Compares each device's standing with what has happened to it in the life. */
 import assert from "node:assert/strict";
 import type { Home, HomeStatus } from "../../../../hosts/device/index.ts";
-import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import type { Life, Machine } from "./life.ts";
 
 type Standing = HomeStatus["standing"];

@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
-import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
+import { PLATFORM, platformOf } from "../../../../hosts/device/folder/platform.ts";
 import { Home, createAccount, joinAccount } from "../../../../hosts/device/index.ts";
 import { permanentLogs } from "../../../../hosts/device/network/connect.ts";
 import { WebSocketLogClient } from "../../../../hosts/device/transport/log-connection.ts";

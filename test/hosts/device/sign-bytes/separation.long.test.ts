@@ -180,7 +180,7 @@ it("knows every verifier of Ed25519 signatures. Check that `bytesFault` refuses 
   const ofHashes = [
     "hosts/device/contacts/card.ts",
     "hosts/device/contacts/messages.ts",
-    "hosts/device/home/documents/pieces.ts",
+    "hosts/device/documents/pieces.ts",
     "hosts/device/network/channel/key-request.ts",
     "hosts/device/network/channel/moves.ts",
     "hosts/device/network/channel/notice.ts",

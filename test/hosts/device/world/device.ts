@@ -1,7 +1,7 @@
 /** One simulated machine with its disk, clock, network and user. */
-import { openKeyStore } from "../../../../hosts/device/home/folder.ts";
-import { PLATFORM } from "../../../../hosts/device/home/platform.ts";
-import type { Platform } from "../../../../hosts/device/home/platform.ts";
+import { openKeyStore } from "../../../../hosts/device/folder/folder.ts";
+import { PLATFORM } from "../../../../hosts/device/folder/platform.ts";
+import type { Platform } from "../../../../hosts/device/folder/platform.ts";
 import type {
   Home,
   OpenHomeOptions,

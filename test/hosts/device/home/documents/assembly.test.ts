@@ -1,6 +1,6 @@
 /** Uploads of several devices that interleave in one log. */
 import { expect, it } from "vitest";
-import { Assembly } from "../../../../../hosts/device/home/documents/assembly.ts";
+import { Assembly } from "../../../../../hosts/device/documents/assembly.ts";
 
 function piece(author: string, index: number, count: number, length = 1) {
   const data = new Uint8Array(length).fill(index);

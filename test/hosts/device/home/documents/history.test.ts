@@ -1,6 +1,6 @@
 /** What a device concludes from the heads of parts, without Automerge. */
 import { expect, it } from "vitest";
-import { PartHistory } from "../../../../../hosts/device/home/documents/history.ts";
+import { PartHistory } from "../../../../../hosts/device/documents/history.ts";
 
 /** The part that leads from change `at - 1` to change `at`. */
 function step(at: number) {

@@ -2,9 +2,9 @@
 import * as Automerge from "@automerge/automerge";
 import { Repo, isValidAutomergeUrl } from "@automerge/automerge-repo";
 import type { AutomergeUrl, DocHandle } from "@automerge/automerge-repo";
-import { DocumentJournal } from "../../../../../hosts/device/home/documents/journal.ts";
-import { DocumentLibrary } from "../../../../../hosts/device/home/documents/library.ts";
-import type { Part } from "../../../../../hosts/device/home/documents/part.ts";
+import { DocumentJournal } from "../../../../../hosts/device/documents/journal.ts";
+import { DocumentLibrary } from "../../../../../hosts/device/documents/library.ts";
+import type { Part } from "../../../../../hosts/device/documents/part.ts";
 import { requireHome } from "../../../../../hosts/automerge/documents/require-home.ts";
 import { documents } from "../../../../../hosts/automerge/index.ts";
 import type { DocumentsAdapter } from "../../../../../hosts/automerge/index.ts";

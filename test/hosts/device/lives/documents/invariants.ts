@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { ProtocolError } from "../../../../../dsl/index.ts";
 import { dismissUnreadable } from "../../../../../hosts/automerge/index.ts";
 import { partsOf } from "../../../../../hosts/device/account/device.ts";
-import { documentChannel } from "../../../../../hosts/device/home/documents/fences.ts";
+import { documentChannel } from "../../../../../hosts/device/documents/fences.ts";
 import { sum } from "../../../../bench/timing.ts";
 import { HOUR } from "../../world/world.ts";
 import type { Life } from "../life.ts";

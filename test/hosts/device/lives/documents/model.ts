@@ -1,6 +1,6 @@
 /** The edits that users have made, and where each has been seen. */
 import type { AutomergeUrl } from "@automerge/automerge-repo";
-import type { PieceCodec } from "../../../../../hosts/device/home/documents/pieces.ts";
+import type { PieceCodec } from "../../../../../hosts/device/documents/pieces.ts";
 
 /** Each edit sets a field of its own, so a document shows which edits it has. */
 export interface Edit {

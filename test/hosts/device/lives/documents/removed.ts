@@ -1,8 +1,8 @@
 /** A removed device that is used again. The owner's devices must neither heed it nor send it anything. */
 import assert from "node:assert/strict";
 import { partsOf } from "../../../../../hosts/device/account/device.ts";
-import { Assembly } from "../../../../../hosts/device/home/documents/assembly.ts";
-import { PieceCodec } from "../../../../../hosts/device/home/documents/pieces.ts";
+import { Assembly } from "../../../../../hosts/device/documents/assembly.ts";
+import { PieceCodec } from "../../../../../hosts/device/documents/pieces.ts";
 import { requireHome } from "../../../../../hosts/automerge/documents/require-home.ts";
 import { encode } from "../../../../../runtime/value/cbor.ts";
 import { documentOf } from "../../../automerge/documents/apps.ts";

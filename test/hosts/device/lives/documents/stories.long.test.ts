@@ -1,13 +1,13 @@
 /** Short lives with documents. Those with a step switched off test the invariants themselves. */
 import { afterEach, expect, it, vi } from "vitest";
-import { DocumentLibrary } from "../../../../../hosts/device/home/documents/library.ts";
-import { DocumentLog } from "../../../../../hosts/device/home/documents/log.ts";
-import { DocumentLogs } from "../../../../../hosts/device/home/documents/logs.ts";
-import * as fences from "../../../../../hosts/device/home/documents/fences.ts";
-import { LogAuthors } from "../../../../../hosts/device/home/documents/authors.ts";
-import * as logUse from "../../../../../hosts/device/home/documents/log-use.ts";
-import * as copy from "../../../../../hosts/device/home/documents/copy.ts";
-import { DocumentCustody } from "../../../../../hosts/device/home/documents/custody.ts";
+import { DocumentLibrary } from "../../../../../hosts/device/documents/library.ts";
+import { DocumentLog } from "../../../../../hosts/device/documents/log.ts";
+import { DocumentLogs } from "../../../../../hosts/device/documents/logs.ts";
+import * as fences from "../../../../../hosts/device/documents/fences.ts";
+import { LogAuthors } from "../../../../../hosts/device/documents/authors.ts";
+import * as logUse from "../../../../../hosts/device/documents/log-use.ts";
+import * as copy from "../../../../../hosts/device/documents/copy.ts";
+import { DocumentCustody } from "../../../../../hosts/device/documents/custody.ts";
 import { FormerRelayList } from "../../../../../hosts/device/disk/former-relays.ts";
 import * as recoveryEvents from "../../../../../hosts/device/account/recovery-set/recovery-events.ts";
 import { StoredSets } from "../../../../../hosts/device/network/channel/stored-sets.ts";

@@ -4,15 +4,15 @@ import { openDataKeys, openKey } from "../../../../../hosts/device/account/kits/
 import { kitSecrets } from "../../../../../hosts/device/account/kits/secrets.ts";
 import { seedOf } from "../../../../../hosts/device/account/kits/words.ts";
 import { partsOf } from "../../../../../hosts/device/account/device.ts";
-import { withKitView } from "../../../../../hosts/device/home/kits/look-up.ts";
-import type { VisitOptions } from "../../../../../hosts/device/home/kits/relay-visit.ts";
+import { withKitView } from "../../../../../hosts/device/kits/look-up.ts";
+import type { VisitOptions } from "../../../../../hosts/device/kits/relay-visit.ts";
 import { recoverAccount } from "../../../../../hosts/device/index.ts";
 import { copyAtRelay, hostOf } from "../documents/at-relay.ts";
 import { covers } from "../documents/model.ts";
 import type { Life } from "../life.ts";
 import { ADVICE, validKits } from "./calls.ts";
 import type { PaperKit } from "./model.ts";
-import type { KitView } from "../../../../../hosts/device/home/kits/look-up.ts";
+import type { KitView } from "../../../../../hosts/device/kits/look-up.ts";
 
 /** @param online the devices that are online and have the latest constitution */
 export async function checkKits(

@@ -1,0 +1,324 @@
+/**
+ * Runs a recovery from a kit on the new device that has its seed. The kit has no memory, so it
+ * reads the relay before it opens its session and before it commits. The device adopts the commit
+ * only once the seed is erased, since adopting it rotates the channel and deletes what the seed opens.
+ */
+import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
+import type { Verdict } from "../../../dsl/index.ts";
+import { publicPackageOf } from "../../../protocols/shared-key.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import type { SessionRun, SignedEvent } from "../../../runtime/index.ts";
+import { cooldownOfKit } from "../../../runtime/account/kit.ts";
+import { anySignal } from "../../../runtime/time/signals.ts";
+import { partsOf } from "../account/device.ts";
+import { ROUND_TRIP } from "../account/key-change/context.ts";
+import { ableHolders } from "../account/key-change/targets.ts";
+import { openDataKeys, openKey } from "../account/kits/open-keys.ts";
+import { kitSecrets } from "../account/kits/secrets.ts";
+import type { KitSecrets } from "../account/kits/secrets.ts";
+import type { Attempt } from "../account/recovery-log.ts";
+import { beforeAdmission } from "../account/recovery/admission.ts";
+import { isVetoed } from "../account/recovery/progress.ts";
+import { isSuperseded } from "../account/recovery/superseded.ts";
+import { idsOf } from "../account/sharing.ts";
+import type { OpenDevice } from "../context/lifecycle.ts";
+import { withKitView } from "./look-up.ts";
+import type { KitView } from "./look-up.ts";
+import { KitSponsor } from "./sponsor.ts";
+import { eraseSeed, hasSeed, loadSeed, saveSeed } from "../disk/kit-seed.ts";
+import type { StoredSeed } from "../disk/kit-seed.ts";
+import { backoff } from "../../../runtime/time/backoff.ts";
+import type { DueWork } from "../account/reconcile.ts";
+import { isIssued, issuedKits } from "../account/kit-records/notes.ts";
+import { switchesNotYetAt } from "../account/recovery-set/relay-switches.ts";
+
+/** Epochs before the second attempt to read the relay. The pause then grows. */
+const RETRY = { first: 4, max: 600 };
+/** Epochs that `Home.open` waits for the session, so that the status does not show an earlier attempt as the latest. */
+const START_WAIT = 5;
+/** Epochs for the steps of the session that follow the commit. Nothing depends on them. */
+const WIND_DOWN = 5;
+/** Epochs after the longest cooldown until the kit's roles are resumed. If a full disk stops one, the other waits for it. */
+const STALL = 600;
+
+const CHANGED = {
+  reason: "Conflict",
+  what: "the account's members or keys have changed since the words were entered",
+} as const;
+const VETOED = { reason: "Vetoed", what: "one of the account's devices has vetoed it" } as const;
+const WITHDRAWN = { reason: "Cancelled", what: "the recovery was withdrawn" } as const;
+const EXPIRED = {
+  reason: "Expired",
+  what: "it has expired, since this device was not online in the two weeks after the cooldown",
+} as const;
+type Failure = Pick<ProtocolError, "reason" | "what">;
+
+/** Continues this device's recovery from a kit, if it has one. Resolves once that has begun, or after a short wait. */
+export async function resumeKitRecovery(open: OpenDevice): Promise<void> {
+  const { store } = open.storage;
+  if (!hasSeed(store)) return;
+  const recovery = new KitRecovery(open, loadSeed(store));
+  open.cancelKitRecovery = () => recovery.cancel();
+  open.reconciler.add({
+    kind: "recovery",
+    on: "all",
+    due: () => (recovery.isOver() || open.standing === "restoring" ? [] : recovery.due()),
+  });
+  await open.until(() => recovery.hasBegun, START_WAIT);
+}
+
+class KitRecovery {
+  readonly #open: OpenDevice;
+  readonly #secrets: KitSecrets;
+  #stored: StoredSeed;
+  #state: "running" | "withdrawing" | "over" = "running";
+  #session: SessionRun<unknown> | undefined;
+  /** The commit in progress. It may succeed even if the session fails meanwhile. */
+  #committing: Promise<Failure | undefined> | undefined;
+
+  constructor(open: OpenDevice, stored: StoredSeed) {
+    this.#open = open;
+    this.#stored = stored;
+    this.#secrets = kitSecrets(stored.seed);
+  }
+
+  /** Returns true once the recovery has committed or failed. */
+  isOver(): boolean {
+    return this.#state === "over";
+  }
+
+  get hasBegun(): boolean {
+    return this.isOver() || this.#stored.session !== undefined;
+  }
+
+  due(): readonly DueWork[] {
+    const work = [{ subject: "kit", waitingFor: [], run: () => this.#run() }];
+    if (this.#open.relay?.state() !== "locked-out") return work;
+    // A device that announces a channel key does not know this one, but seals the key to the kit.
+    const run = (): Promise<void> => this.#visit((view) => this.#finishIfCommitted(view));
+    return [...work, { subject: "channel key", waitingFor: [], run }];
+  }
+
+  /** Ends the attempt, unless the succession shows that it has committed. */
+  async cancel(): Promise<void> {
+    if (this.isOver()) return;
+    this.#state = "withdrawing";
+    this.#session?.cancel(WITHDRAWN.what);
+    if (await this.#open.untilRead(() => this.isOver())) return;
+    const todo = "Connect this device, and call cancelRecovery again";
+    throw this.#open.error("Timeout", "withdrawing the recovery needs the relay", todo);
+  }
+
+  /** Throws if it must be repeated, as on a full disk. */
+  async #run(): Promise<void> {
+    const stop = new AbortController();
+    try {
+      const failure = await this.#play(anySignal([stop.signal, this.#open.closing]));
+      if (failure !== "stalled" && !this.isOver()) this.#fail(failure ?? CHANGED);
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "NotAdmitted") throw error;
+      if (!this.isOver()) this.#fail(error, error.todo);
+    } finally {
+      stop.abort();
+    }
+    if (!this.isOver()) return this.#run();
+  }
+
+  /** Runs the kit's roles, and returns the cause if they have failed. */
+  async #play(off: AbortSignal): Promise<Failure | "stalled" | undefined> {
+    const open = this.#open;
+    const id = await this.#visit((view) => this.#finishIfCommitted(view).then(() => view.id));
+    if (this.isOver()) return undefined;
+    const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
+    await open.untilRead(hasRead, undefined, Infinity);
+    open.requireOpen();
+    this.#warnOfOtherRelay();
+    const sponsor: KitSponsor = new KitSponsor(open, {
+      id,
+      secrets: this.#secrets,
+      off,
+      publish: () => this.#untilStored(Infinity),
+      commit: async (attempt): Promise<Verdict> => {
+        const failure = await (this.#committing = this.#commit(sponsor, attempt));
+        return failure === undefined ? accepted : rejected("NotCommitted", failure.what);
+      },
+    });
+    const run =
+      sponsor.resume(this.#stored.session ?? "") ?? (await sponsor.start(this.#stored.lost));
+    if (!this.isOver() && run.session.id !== this.#stored.session)
+      saveSeed(open.storage.store, (this.#stored = { ...this.#stored, session: run.session.id }));
+    this.#session = run;
+    if (this.#state === "withdrawing") run.cancel(WITHDRAWN.what);
+    let outcome: PromiseSettledResult<unknown> | undefined;
+    void Promise.allSettled([run.result])
+      .then(([settled]) => (outcome = settled))
+      .finally(() => open.notify());
+    open.notify();
+    const hasEnded = (): boolean => outcome !== undefined || this.isOver();
+    await open.until(hasEnded, 3 * cooldownOfKit(id) + STALL);
+    const refusal = await this.#committing?.catch(() => undefined);
+    open.requireOpen();
+    if (!hasEnded() && refusal === undefined) return "stalled";
+    await open.until(() => outcome !== undefined, WIND_DOWN);
+    open.requireOpen();
+    if (!this.isOver()) await this.#visit((view) => this.#finishIfCommitted(view));
+    if (open.time.epoch() >= (run.session.expires ?? Infinity)) return EXPIRED;
+    const cause: unknown = outcome?.status === "rejected" ? outcome.reason : undefined;
+    return refusal ?? (cause instanceof ProtocolError ? cause : undefined);
+  }
+
+  /** Only warns, since one stolen device could otherwise prevent every recovery by pretending to leave. */
+  #warnOfOtherRelay(): void {
+    const open = this.#open;
+    const left = this.#stored.lost.filter(
+      (id) => switchesNotYetAt(open.ledger, id, "arrived").length > 0,
+    );
+    if (left.length === 0) return;
+    const what = `${left.join(", ")} had left for another relay, so this one may lack later data`;
+    const todo = "To get that data, call recoverAccount in a new folder with the other URL";
+    open.options.onError(open.error("InvalidState", what, todo));
+  }
+
+  /** Appends the kit's endorsement to the succession. It is the commit if no rival is before it. */
+  #commit(sponsor: KitSponsor, attempt: Attempt | undefined): Promise<Failure | undefined> {
+    const { ledger, time, account } = this.#open;
+    const { recoveries, recoverySet } = partsOf(account);
+    return this.#visit(async (view) => {
+      await this.#finishIfCommitted(view);
+      if (this.isOver()) return undefined;
+      if (this.#state === "withdrawing") return WITHDRAWN;
+      const base = beforeAdmission(ledger)?.constitution;
+      if (attempt === undefined || base?.hash !== view.ledger.state.constitution.hash)
+        return CHANGED;
+      if (isSuperseded(ledger, attempt, base) || recoveries.hasRival(attempt)) return CHANGED;
+      if (cooldownOfKit(view.id) > 0 && isVetoed(ledger, attempt)) return VETOED;
+      // The maker's record of this may not have reached the relay.
+      if (!isIssued(ledger, view.id))
+        issuedKits.write({ ledger, time, device: sponsor.device }, {});
+      recoverySet.copyAs({ ledger, time, device: sponsor.device });
+      await this.#untilStored(ROUND_TRIP);
+      await this.#finishIfCommitted({
+        ...view,
+        path: await view.extend(sponsor.endorse(attempt, base)),
+      });
+      return this.isOver() ? undefined : CHANGED;
+    });
+  }
+
+  /** Gives the ledger what the kit has read. If that has this device's commit, it takes the keys and erases the seed. */
+  async #finishIfCommitted(view: KitView): Promise<void> {
+    const open = this.#open;
+    const { ledger, device, relay } = open;
+    const own = view.path.find(({ result }) =>
+      result.voters.some(({ signingKey }) => equalBytes(signingKey, device.signing.publicKey)),
+    );
+    const events: readonly SignedEvent[] = [...view.events, ...(own?.proof ?? [])];
+    open.requireOpen();
+    ledger.receive(
+      events.map(({ bytes }) => bytes),
+      [],
+    );
+    relay?.accountChannel.offerKeys(view.roomKeys);
+    if (own === undefined || this.isOver()) return;
+    await this.#takeKeys(view, idsOf(own.result.members));
+    await open.storage.disk.settle();
+    this.#end();
+    relay?.accountChannel.storedSets.flush();
+  }
+
+  /** Stores the data keys, and each key of which the remaining members hold too few shares. */
+  async #takeKeys(view: KitView, remaining: readonly string[]): Promise<void> {
+    const { ledger, device, account, options } = this.#open;
+    const context = partsOf(account);
+    await context.rewrap.adopt(await openDataKeys(view));
+    for (const key of ledger.state.constitution.keys) {
+      const { keyset, groupKey } = key;
+      const { members, threshold } = ableHolders(context, keyset);
+      const survivors = members.filter((id) => id !== device.id && remaining.includes(id));
+      if (survivors.length >= threshold) continue;
+      const secret = await openKey(view, key);
+      if (secret === undefined) {
+        const todo = "If guardians hold the key, bring them online. Otherwise call replaceKey";
+        const what = `the relay has too few shares of the ${keyset} key for this kit`;
+        options.onError(context.keys.stateError(what, todo));
+        continue;
+      }
+      const about = { account: ledger.account, keyset, members: [device.id] };
+      const publicPackage = publicPackageOf(about, [groupKey]);
+      await context.shares.save({ secret, publicPackage });
+      context.packages.record(publicPackage);
+    }
+  }
+
+  #end(): void {
+    const open = this.#open;
+    open.requireOpen();
+    eraseSeed(open.storage.store);
+    this.#state = "over";
+    open.account.reconcile();
+    open.notify();
+  }
+
+  #fail(
+    { reason = "Failed", what }: Failure,
+    todo: string = "Close this device, and call recoverAccount again with the same folder and name",
+  ): void {
+    const wasWithdrawn = this.#state === "withdrawing";
+    this.#end();
+    if (wasWithdrawn) return;
+    this.#open.options.onError(
+      this.#open.aborted(reason, `the recovery has failed: ${what}`, todo),
+    );
+  }
+
+  /** Waits until the relay has the recovery set, unless it is full or this device lacks the latest channel key. */
+  async #untilStored(epochs: number): Promise<void> {
+    const open = this.#open;
+    const isStored = (): boolean => {
+      if (open.relay === undefined) return true;
+      const { accountChannel } = open.relay;
+      const { storedSets } = accountChannel;
+      storedSets.flush();
+      return storedSets.isComplete || storedSets.isRefused || accountChannel.isSuperseded;
+    };
+    await open.untilRead(isStored, undefined, epochs);
+    open.requireOpen();
+  }
+
+  /**
+   * Reads the relay as the kit, and waits for as long as it is unreachable. Once the session is open,
+   * it also waits for a relay that has lost the account, since the recovery may have committed.
+   */
+  async #visit<Result>(use: (view: KitView) => Promise<Result>): Promise<Result> {
+    const open = this.#open;
+    const options = { connect: open.connectTo.bind(open), time: open.time, signal: open.closing };
+    let obstacle = "Waiting for the relay";
+    const hide = open.reconciler.show(() => ({
+      kind: "recovery",
+      subject: "kit",
+      waitingFor: [],
+      error: obstacle,
+    }));
+    try {
+      for (let tries = 0; ; tries += 1) {
+        // The device may have been opened with another relay since.
+        const url = tries % 2 === 0 ? this.#stored.url : open.relay?.place().url;
+        try {
+          return await withKitView(url ?? this.#stored.url, this.#secrets, options, use);
+        } catch (error) {
+          if (!(error instanceof ProtocolError)) throw error;
+          // A revocation with `missing` devices is unproven, so a thief may have deleted the account.
+          const isLost = error.reason === "UnknownKit" || error.missing.length > 0;
+          if (error.reason !== "Disconnected" && !(isLost && this.hasBegun)) throw error;
+          obstacle = error.message;
+        }
+        const wasConnected = open.relay?.isConnected();
+        open.notify();
+        await open.until(() => open.relay?.isConnected() !== wasConnected, backoff(tries, RETRY));
+        open.requireOpen();
+      }
+    } finally {
+      hide();
+    }
+  }
+}
