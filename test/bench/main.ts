@@ -4,6 +4,7 @@
  * the budgets to what was measured.
  */
 import { benchAgeing } from "./ageing/index.ts";
+import { benchMethods } from "./ageing/methods.ts";
 import { benchBundle } from "./bundle.ts";
 import { benchCompletion } from "./completion.ts";
 import { benchDkd } from "./dkd.ts";
@@ -44,6 +45,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   import: benchImport,
   ledger: benchLedger,
   message: benchMessage,
+  methods: benchMethods,
   monitor: benchMonitor,
   network: benchNetwork,
   page: benchPage,
