@@ -3,6 +3,7 @@
  * page's transaction nor evicts the page, so that transaction would block its database for every
  * page. Other browsers need no help, and may still commit the last write of a page that is left.
  */
+import { isSuspensionEvent } from "./page-events.ts";
 
 const live = new Set<IDBTransaction>();
 const interrupted = new WeakSet<IDBTransaction>();
@@ -32,11 +33,15 @@ export function wasInterrupted(transaction: IDBTransaction): boolean {
   return interrupted.has(transaction);
 }
 
-function onPageHide({ persisted }: PageTransitionEvent): void {
-  if (!persisted) return;
+function onPageHide(event: Event): void {
+  if (!isSuspensionEvent(event)) return;
   restoring ??= new Promise((resolve) => {
-    const onPageShow = (): void => resolve((restoring = undefined));
-    globalThis.addEventListener("pageshow", onPageShow, { capture: true, once: true });
+    const onPageShow = (shown: Event): void => {
+      if (!isSuspensionEvent(shown)) return;
+      globalThis.removeEventListener("pageshow", onPageShow, true);
+      resolve((restoring = undefined));
+    };
+    globalThis.addEventListener("pageshow", onPageShow, true);
   });
   for (const transaction of live) {
     try {

@@ -6,6 +6,7 @@
  * and checked its generation.
  */
 import type { Fence } from "./files.ts";
+import { isSuspensionEvent } from "./page-events.ts";
 import type { FilePart, TabDatabase } from "./tab-database.ts";
 import type { TabLock } from "./tab-lock.ts";
 
@@ -68,8 +69,7 @@ export class TabClaim implements Fence {
   }
 
   readonly #onEvent = (event: Event): void => {
-    // The page is being loaded or unloaded, and not cached.
-    if ("persisted" in event && event.persisted !== true) return;
+    if (!isSuspensionEvent(event)) return;
     if (event.type === "pageshow" || event.type === "resume") this.#resume();
     else if (this.#wake === undefined)
       this.#checkAfter(new Promise((resolve) => (this.#wake = resolve)));

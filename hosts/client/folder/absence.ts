@@ -4,6 +4,7 @@
  * where an ended session leaves no trace. The list of keys is in `sessionStorage`, which a page can
  * still write as it leaves, and exists only while such a page is away.
  */
+import { isSuspensionEvent } from "../../../runtime/platform/page-events.ts";
 
 /** Runs `open`, and also returns the keys of the folder's sessions that ended while the page was away. */
 export async function watchingAbsence<Result>(
@@ -13,10 +14,10 @@ export async function watchingAbsence<Result>(
   const ended: string[] = [];
   // Not null if the list belongs to another cached page.
   let before: string | null = null;
-  const onEvent = ({ type, persisted }: PageTransitionEvent): void => {
-    if (!persisted) return;
+  const onEvent = (event: Event): void => {
+    if (!isSuspensionEvent(event)) return;
     update(folder, (list) => {
-      if (type === "pagehide") return (before = list) ?? "";
+      if (event.type === "pagehide") return (before = list) ?? "";
       ended.push(...(list ?? "").slice(before?.length).split(" "));
       return before === null ? null : list;
     });

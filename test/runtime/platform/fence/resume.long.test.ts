@@ -88,6 +88,39 @@ it("a device that was only read meanwhile goes on, keeps others out, and can be 
   expect(await first.evaluate(() => work.takeOvers)).toBe(1);
 });
 
+/** Dispatches events with the names of the browser's own, as a video player or a router may. */
+const dispatchNamesakes = (page: Page, types: readonly string[]): Promise<void> =>
+  page.evaluate((names) => {
+    for (const target of [document.body, document, window])
+      for (const type of names) {
+        target.dispatchEvent(new CustomEvent(type));
+        target.dispatchEvent(new PageTransitionEvent(type, { persisted: true, bubbles: true }));
+      }
+  }, types);
+
+/** Makes the page take itself for WebKit, where it also watches its transactions. */
+const claimWebKit = (page: Page): Promise<unknown> =>
+  page.evaluate(() =>
+    Object.defineProperty(navigator, "vendor", { value: "Apple Computer, Inc." }),
+  );
+
+it.for(["freeze", "pagehide"])("a script's own %s event stalls no device", async (type) => {
+  const [first] = await device();
+  await claimWebKit(first);
+  await first.evaluate(() => work.notes?.write("second"));
+  await dispatchNamesakes(first, [type]);
+  await first.evaluate(() => work.notes?.write("third"));
+  await first.evaluate(() => work.notes?.network.flush());
+  expect(await first.evaluate(() => work.notes?.texts())).toHaveLength(3);
+});
+
+it("a script's own events stall no client", async () => {
+  const { first, saved } = await client();
+  await dispatchNamesakes(first, ["freeze", "pagehide"]);
+  await answer(first, 2);
+  expect([(await finalLogOf(first)).outcomes, saved]).toEqual([[2], [2]]);
+});
+
 it("a superseded device acknowledges no save, even of nothing, and is taken over once", async () => {
   const [first, second] = await device();
   await suspend(first);

@@ -2,6 +2,7 @@
  * Suspends a page at one of its writes, as WebKit's back/forward cache does: the page loses its Web
  * Locks and its sockets.
  */
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { TabDatabase } from "../../../../runtime/platform/tab-database.ts";
 
 export interface Moment {
@@ -17,6 +18,13 @@ export interface Moment {
 const sockets = new Set<WebSocket>();
 /** Each function releases a lock, and returns a function that reports the loss. */
 const locks = new Set<() => () => void>();
+
+/** An event that the window's listeners take for the browser's own. */
+class BrowserEvent extends PageTransitionEvent {
+  constructor(type: string) {
+    super(type, { persisted: true });
+  }
+}
 
 export class Suspension {
   isSuspended = false;
@@ -54,8 +62,7 @@ export class Suspension {
   }
 
   async suspend(isTold: boolean): Promise<void> {
-    const tell = (type: string): boolean =>
-      isTold && dispatchEvent(new PageTransitionEvent(type, { persisted: true }));
+    const tell = (type: string): boolean => isTold && dispatchEvent(new BrowserEvent(type));
     tell("pagehide");
     this.isSuspended = true;
     for (const socket of sockets) socket.close();
@@ -80,6 +87,25 @@ export class Suspension {
 }
 
 export const suspension = new Suspension();
+
+// A script cannot set `isTrusted`, so the listeners get a stand-in for a `BrowserEvent`.
+const wrappers = new WeakMap<EventListener, EventListener>();
+for (const method of ["addEventListener", "removeEventListener"] as const) {
+  const original = globalThis[method].bind(globalThis);
+  const wrap = (listener: EventListener) => (event: Event) =>
+    listener(
+      event instanceof BrowserEvent
+        ? ({ type: event.type, persisted: true, isTrusted: true } as PageTransitionEvent)
+        : event,
+    );
+  Reflect.set(globalThis, method, (type: string, listener: EventListener, options?: boolean) =>
+    original(
+      type,
+      type.startsWith("page") ? getOrMake(wrappers, listener, () => wrap(listener)) : listener,
+      options,
+    ),
+  );
+}
 
 const write = Reflect.get(TabDatabase.prototype, "write");
 TabDatabase.prototype.write = function (this: TabDatabase, changes) {
