@@ -13,14 +13,22 @@ import type { TabLock } from "./tab-lock.ts";
 /** The events of the HTML standard and of the Page Lifecycle API around a suspension. */
 const EVENTS: readonly string[] = ["pagehide", "freeze", "pageshow", "resume"];
 
+/**
+ * The page is in doubt in every state but `certain`. A new doubt leads from any state to `suspended`
+ * or `unchecked`. During `checking` that voids the check, which may have read the storage too early.
+ */
+type State =
+  | { readonly name: "certain" | "unchecked" | "checking" | "failed" }
+  /** The page is suspended, or about to be. */
+  | { readonly name: "suspended"; readonly resumed: Promise<void>; readonly resume: () => void };
+
 export class TabClaim implements Fence {
   readonly #database: TabDatabase;
   readonly #lock: TabLock;
   #onAsked: (() => void) | undefined;
-  /** The latest check, until it has passed. */
-  #doubt: Promise<void> | undefined;
-  /** Present while the page is suspended, or about to be. */
-  #wake: (() => void) | undefined;
+  #state: State = { name: "certain" };
+  /** Resolves when the state becomes `certain`, and rejects when it becomes `failed`. */
+  #verdict: Promise<void> = Promise.resolve();
 
   /** @param onAsked called if another tab has the lock, but no generation yet */
   constructor(database: TabDatabase, lock: TabLock, onAsked: (() => void) | undefined) {
@@ -33,11 +41,13 @@ export class TabClaim implements Fence {
     if (!lock.isHeld) this.#resume();
   }
 
-  readonly doubt = (): Promise<void> | undefined =>
-    this.#database.isSuperseded ? this.#database.verify() : this.#doubt;
+  readonly doubt = (): Promise<void> | undefined => {
+    if (this.#database.isSuperseded) return this.#database.verify();
+    return this.#state.name === "certain" ? undefined : this.#verdict;
+  };
 
   readonly check = async (): Promise<void> => {
-    this.#checkAfter(undefined);
+    if (this.#state.name !== "suspended") this.#beginDoubt({ name: "unchecked" });
     for (let doubt; (doubt = this.doubt()) !== undefined;) await doubt;
   };
 
@@ -48,7 +58,7 @@ export class TabClaim implements Fence {
   take(path: string): Promise<readonly FilePart[]> {
     const lock = this.#lock;
     return this.#database.claim(path, async () => {
-      if (this.#doubt !== undefined || !lock.isHeld) await lock.retake();
+      if (this.#state.name !== "certain" || !lock.isHeld) await lock.retake();
       if (!lock.isHeld) this.#database.giveWay();
     });
   }
@@ -63,7 +73,7 @@ export class TabClaim implements Fence {
   /** Closes the database, and releases the lock. */
   release(): Promise<void> {
     for (const type of EVENTS) globalThis.removeEventListener(type, this.#onEvent, true);
-    this.#wake?.();
+    if (this.#state.name === "suspended") this.#resume();
     this.#database.close();
     return this.#lock.release();
   }
@@ -71,27 +81,41 @@ export class TabClaim implements Fence {
   readonly #onEvent = (event: Event): void => {
     if (!isSuspensionEvent(event)) return;
     if (event.type === "pageshow" || event.type === "resume") this.#resume();
-    else if (this.#wake === undefined)
-      this.#checkAfter(new Promise((resolve) => (this.#wake = resolve)));
+    else this.#suspend();
   };
 
-  #resume(): void {
-    if (this.#wake === undefined) this.#checkAfter(undefined);
-    this.#wake?.();
-    this.#wake = undefined;
+  #suspend(): void {
+    if (this.#state.name === "suspended") return;
+    let resume = (): void => undefined;
+    const resumed = new Promise<void>((resolve) => (resume = resolve));
+    this.#beginDoubt({ name: "suspended", resumed, resume });
   }
 
-  #checkAfter(resumed: Promise<void> | undefined): void {
-    const earlier = this.#doubt;
-    const check = async (): Promise<void> => {
-      await Promise.allSettled([earlier, resumed]);
-      await this.#confirm();
-      if (this.#doubt === doubt) this.#doubt = undefined;
-    };
-    const doubt = check();
+  #resume(): void {
+    if (this.#state.name === "suspended") this.#state.resume();
+    this.#beginDoubt({ name: "unchecked" });
+  }
+
+  #beginDoubt(state: State): void {
+    const { name: previous } = this.#state;
+    this.#state = state;
+    if (previous !== "certain" && previous !== "failed") return;
+    this.#verdict = this.#checkUntilSettled();
     // The database reports its loss itself, and any other failure reaches those who wait.
-    doubt.catch(() => undefined);
-    this.#doubt = doubt;
+    this.#verdict.catch(() => undefined);
+  }
+
+  /** Repeats the check until one ends without a new doubt. */
+  async #checkUntilSettled(): Promise<void> {
+    for (;;) {
+      while (this.#state.name === "suspended") await this.#state.resumed;
+      const checking: State = (this.#state = { name: "checking" });
+      const [outcome] = await Promise.allSettled([this.#confirm()]);
+      if (this.#state !== checking) continue;
+      this.#state = { name: outcome.status === "fulfilled" ? "certain" : "failed" };
+      if (outcome.status === "rejected") throw outcome.reason;
+      return;
+    }
   }
 
   async #confirm(): Promise<void> {
