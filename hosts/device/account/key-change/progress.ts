@@ -4,7 +4,7 @@
 import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyContext, Plan } from "./context.ts";
-import { blockers, hasConsented, requiredQuorums } from "./quorums.ts";
+import { blockers, hasConsented, remainingKeys, requiredQuorums } from "./quorums.ts";
 import type { DutyTest } from "./quorums.ts";
 
 /**
@@ -31,6 +31,14 @@ export function planBlockers(
   const all = blockers(requiredQuorums(context, params), test);
   const asked = all.filter((id) => params.asked.includes(id));
   return asked.length > 0 ? asked : all;
+}
+
+/** Returns true if the account has the plan's keys, and lacks the members that it removes. */
+export function isCarriedOut(context: KeyContext, plan: KeyPlan): boolean {
+  return (
+    remainingKeys(context, plan).length === 0 &&
+    plan.remove.every((id) => context.ledger.state.member(id) === undefined)
+  );
 }
 
 export function describePlan({ operation, keys, remove }: KeyPlan): string {

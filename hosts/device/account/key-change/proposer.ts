@@ -12,7 +12,8 @@ import type { KeyContext } from "./context.ts";
 import { PlanRunner } from "./plan-runner.ts";
 import { hasConsented } from "./quorums.ts";
 import { describePlan, planBlockers, readinessTest } from "./progress.ts";
-import type { Draft, Execution, ProposalOptions } from "./plan-runner.ts";
+import type { Execute } from "./plan-steps.ts";
+import type { Draft, ProposalOptions } from "./planning.ts";
 import { respondAndResume } from "./resume.ts";
 import type { KeepRunning } from "./resume.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
@@ -24,7 +25,7 @@ export class Proposer {
   readonly #queue = new Set<object>();
   #keepRunning: KeepRunning | undefined;
 
-  constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
+  constructor(context: KeyContext, execute: Execute) {
     this.#context = context;
     this.#runner = new PlanRunner(context, execute, (run) => this.#keepRunning?.(run));
   }
@@ -47,7 +48,7 @@ export class Proposer {
       if (declineIfImpersonated(context, invitation, participants.proposer)) return undefined;
       let run: SessionRun<unknown> | undefined;
       if (idsOf(unresumable).includes(id)) agent.decline(invitation, "a restart interrupted it");
-      else run = agent.join(invitation, { inputs: this.#runner.steps() });
+      else run = agent.join(invitation, { inputs: this.#runner.actions() });
       // Resuming a plan writes no event that would wake the reconciler, and a stalled plan may need
       // restarting.
       reconciler.wake();
@@ -83,8 +84,8 @@ export class Proposer {
    */
   propose(draft: () => Promise<Draft | undefined>, options: ProposalOptions): Promise<void> {
     return this.enqueue(async () => {
-      if (!(await this.#runner.tryPlan(await draft(), options)))
-        await this.#runner.tryPlan(await draft(), { ...options, asksLeaver: true });
+      if ((await this.#runner.run(await draft(), options)) === "needs-leaver")
+        await this.#runner.run(await draft(), { ...options, asksLeaver: true });
     }, options.signal);
   }
 }

@@ -9,7 +9,7 @@ import type { KeyShare, ProtectedParams } from "../../../../protocols/index.ts";
 import { MAX_LEASE } from "../../../../protocols/locking/context.ts";
 import { ROUND_TRIP } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Execution } from "../key-change/plan-runner.ts";
+import type { Execution } from "../key-change/plan-steps.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
 import type { DutyTest } from "../key-change/quorums.ts";
 import { isStranded } from "../key-change/targets.ts";

@@ -28,7 +28,7 @@ import {
   standBy,
 } from "../key-change/context.ts";
 import type { KeyContext, Plan } from "../key-change/context.ts";
-import type { Draft } from "../key-change/plan-runner.ts";
+import type { Draft } from "../key-change/planning.ts";
 import type { Proposer } from "../key-change/proposer.ts";
 import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, dealersFor } from "../key-change/targets.ts";

@@ -15,7 +15,7 @@ import { show } from "../../../../runtime/event/show.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { dealingExpiry } from "../key-change/context.ts";
 import type { KeyContext, Plan } from "../key-change/context.ts";
-import type { Execution } from "../key-change/plan-runner.ts";
+import type { Execution } from "../key-change/plan-steps.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
 import { authorsOf } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";

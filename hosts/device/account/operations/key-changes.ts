@@ -34,7 +34,8 @@ import { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { Consent } from "../key-change/consent.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Draft, Execution } from "../key-change/plan-runner.ts";
+import type { Execution } from "../key-change/plan-steps.ts";
+import type { Draft } from "../key-change/planning.ts";
 import { Proposer } from "../key-change/proposer.ts";
 import { KeyGeneration } from "./keygen.ts";
 
