@@ -22,6 +22,19 @@ export interface Channels {
   readonly shutOutBy: readonly string[];
 }
 
+/** An announcement on the board, as the kit judges it. */
+interface Announcement {
+  readonly from: string;
+  /**
+   * `valid`: its signer had a vote at its removal. `unverified`: its signer had lost the vote by
+   * then, or the ledger does not show that removal. `forged`: no device that ever voted has signed it.
+   */
+  readonly verdict: "valid" | "unverified" | "forged";
+  /** Absent if the announced key is not sealed to the kit. */
+  readonly secret: ChannelSecret | undefined;
+}
+
+/** The most keys of one verdict under which the kit looks for the recovery set. */
 const MAX_READ = 4;
 
 export function channelsOf(
@@ -30,35 +43,59 @@ export function channelsOf(
   keys: readonly ChannelKeys[],
   boardKey: Uint8Array,
 ): Channels {
+  const announcements = judge(ledger, notices, keys, boardKey);
+  const verified = announcements.filter(({ verdict }) => verdict === "valid");
+  const unverified = announcements.filter(({ verdict }) => verdict === "unverified");
+
+  const valid = [...secretsIn(verified), ...firstSecretIn(keys, boardKey)];
+  // After a manual override, the records are under a key whose announcement the kit cannot verify.
+  const readable = [...new Set([...latestKeys(valid), ...latestKeys(secretsIn(unverified))])];
+
+  const ahead = voterIds({ ledger }).filter((id) => unverified.some(({ from }) => from === id));
+  const hasLatestKey = announcements[0]?.secret !== undefined;
+  return { valid, readable, ahead, shutOutBy: hasLatestKey ? [] : ahead };
+}
+
+/** Returns the announcements, latest first. Like a member, it ignores one whose serial is too high. */
+function judge(
+  ledger: Ledger,
+  notices: readonly ChannelNotice[],
+  keys: readonly ChannelKeys[],
+  boardKey: Uint8Array,
+): readonly Announcement[] {
   const reader = { ledger, logId: logIdOf(boardKey, NOTICES_LOG) };
   const everVoters = votersSince(ledger, 0);
-  const counted = notices.filter(({ serial }) => serial < notices.length).toSorted(byPrecedence);
-  const signed = counted.filter((notice) => {
+  const byCommitment = new Map(keys.map((key) => [commitmentTo(key.roomKey), key]));
+  const verdictOn = (notice: ChannelNotice): Announcement["verdict"] => {
     const author = everVoters.find(({ id }) => id === notice.from);
-    return author !== undefined && isSignedWith(author.signingKey, notice, reader);
-  });
-  const isValid = ({ from, left }: ChannelNotice): boolean =>
-    idsOf(votersSince(ledger, left)).includes(from);
-  const secretOf = ({ left, commitment }: ChannelNotice): readonly ChannelSecret[] =>
-    keys
-      .filter(({ roomKey }) => commitmentTo(roomKey) === commitment)
-      .map((key) => ({ ...key, left }));
-  const first = keys.filter(({ roomKey }) => equalBytes(firstBoardKey(roomKey), boardKey));
-  const valid = [
-    ...signed.filter(isValid).flatMap(secretOf),
-    ...first.map(({ roomKey }) => ({ roomKey, left: 0 })),
-  ];
-  // After a manual override, the records are under a key whose announcement the kit cannot verify.
-  const unverified = signed.filter((notice) => !isValid(notice));
-  const distinct = (all: readonly ChannelSecret[]): readonly Uint8Array[] =>
-    [...new Set(all.map(({ roomKey }) => roomKey))].slice(0, MAX_READ);
-  const ahead = voterIds({ ledger }).filter((id) => unverified.some(({ from }) => from === id));
-  return {
-    valid,
-    readable: [...new Set([...distinct(valid), ...distinct(unverified.flatMap(secretOf))])],
-    ahead,
-    shutOutBy: counted.slice(0, 1).flatMap(secretOf).length === 0 ? ahead : [],
+    if (author === undefined || !isSignedWith(author.signingKey, notice, reader)) return "forged";
+    return idsOf(votersSince(ledger, notice.left)).includes(author.id) ? "valid" : "unverified";
   };
+  return notices
+    .filter(({ serial }) => serial < notices.length)
+    .toSorted(byPrecedence)
+    .map((notice) => {
+      const { from, left, commitment } = notice;
+      const key = byCommitment.get(commitment);
+      return { from, verdict: verdictOn(notice), secret: key && { ...key, left } };
+    });
+}
+
+function secretsIn(announcements: readonly Announcement[]): readonly ChannelSecret[] {
+  return announcements.flatMap(({ secret }) => secret ?? []);
+}
+
+/** The account's first key has no announcement, but the board's key is derived from it. */
+function firstSecretIn(
+  keys: readonly ChannelKeys[],
+  boardKey: Uint8Array,
+): readonly ChannelSecret[] {
+  const first = keys.find(({ roomKey }) => equalBytes(firstBoardKey(roomKey), boardKey));
+  return first === undefined ? [] : [{ roomKey: first.roomKey, left: 0 }];
+}
+
+function latestKeys(secrets: readonly ChannelSecret[]): readonly Uint8Array[] {
+  return [...new Set(secrets.map(({ roomKey }) => roomKey))].slice(0, MAX_READ);
 }
 
 /** Returns the devices that have had a vote since `left` members had been removed. */
