@@ -162,7 +162,7 @@ class RelayMove {
       });
       // Also post the membership votes at the old relay, where no device will post events again.
       // They follow the announcement, so that they cannot use up the quota that it needs.
-      accountChannel.board.postMembership();
+      accountChannel.board.announcer.postMembership();
     }
     this.awaited = () => relayAwaited("new");
     // Stop waiting if the documents have filled the new relay's quota. That is reported to

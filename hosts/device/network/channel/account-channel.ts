@@ -11,6 +11,7 @@ import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { offeredBy } from "../../../../runtime/session/sealing/offers.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import type { WatchedChannel } from "../device-connection.ts";
+import type { NoticeStore } from "./announcer.ts";
 import { Board } from "./board.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { readMailbox } from "./log-mailbox.ts";
@@ -32,8 +33,7 @@ export interface AccountChannelOptions {
   readonly relay: NegotiatedClient;
   /** Stores how far the mailbox has been read. */
   readonly positions?: PositionStore;
-  /** Stores the announcement of the current channel key, to post again if the relay loses it. */
-  readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
+  readonly lastNotice?: NoticeStore;
   /** The events that the relay keeps without expiry, because a recovery needs them. */
   readonly recoverySet?: RecoveryContents;
   /** See `StoredSets.discardSuperseded`. */
@@ -129,6 +129,7 @@ export class AccountChannel {
    * key commitment of the later channel that it reads.
    */
   #readingAhead: { readonly stuckAt: string; commitment?: string; stop?: () => void } | undefined;
+  #offeredKeys: readonly Uint8Array[] = [];
   #pendingRefreshes = 0;
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
@@ -197,9 +198,9 @@ export class AccountChannel {
     return state === "disconnected" || state === "loading" || this.mailboxes.isBehind();
   }
 
-  /** See `Board.offeredKeys`. */
+  /** Gives channel keys from elsewhere, as from a recovery kit. One is used if the announcement in force names it. */
   offerKeys(keys: readonly Uint8Array[]): void {
-    this.board.offeredKeys = keys;
+    this.#offeredKeys = keys;
     this.refresh();
   }
 
@@ -321,14 +322,14 @@ export class AccountChannel {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
     if (this.#readingAhead !== undefined) await this.#followAhead();
-    const next = await this.board.nextSecret(this.#secret);
+    const next = await this.board.nextSecret(this.#secret, this.#offeredKeys);
     if (next !== undefined) return this.#switchToKey(next);
     const { ledger, device, isRestoring, onProgress } = this.#options;
     // A voter that cannot decrypt the new key rotates it again. Other members and restored devices
     // must request it.
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
     if (isRestoring?.() === true || !isVoter) await this.board.requestKey(this.#secret);
-    if (isRestoring?.() !== true && !this.board.isSettled(this.#secret))
+    if (isRestoring?.() !== true && !this.board.announcer.isSettled(this.#secret))
       this.#scheduleAnnouncement();
     onProgress?.();
   }
@@ -356,8 +357,8 @@ export class AccountChannel {
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
     if (rank < 0 || this.#isClosed) return;
-    const hasOpenRequest = this.board.owesKey(this.#secret);
-    const delay = this.board.lacksNotice(this.#secret) ? REPEATS_AFTER : ROTATES_AFTER;
+    const hasOpenRequest = this.board.announcer.owesKey(this.#secret);
+    const delay = this.board.announcer.lacksNotice(this.#secret) ? REPEATS_AFTER : ROTATES_AFTER;
     const epoch = time.epoch() + (hasOpenRequest ? ANSWERS_AFTER : delay) + rank * NEXT_AFTER;
     if (this.#timer !== undefined && !(hasOpenRequest && epoch < this.#timer.epoch)) return;
     this.#timer?.cancel();
@@ -373,8 +374,8 @@ export class AccountChannel {
 
   async #announce(): Promise<void> {
     if (this.#isClosed || this.#options.isRestoring?.() === true) return;
-    if (this.board.isSettled(this.#secret)) return;
-    await this.board.write(this.#secret);
+    if (this.board.announcer.isSettled(this.#secret)) return;
+    await this.board.announcer.write(this.#secret);
     this.#postRemovalProof();
   }
 

@@ -36,7 +36,7 @@ async function departure() {
 it("of two that were written at once, all follow the same one", async () => {
   const { boardOf } = await departure();
   const [alice, bob] = [boardOf("alice"), boardOf("bob")];
-  await Promise.all([alice.write(kept), bob.write(kept)]);
+  await Promise.all([alice.announcer.write(kept), bob.announcer.write(kept)]);
   const direction = await alice.nextSecret(kept);
   expect(direction).toMatchObject({ left: 1 });
   expect(await bob.nextSecret(kept)).toEqual(direction);
@@ -46,11 +46,11 @@ it("of two that were written at once, all follow the same one", async () => {
 it("whoever was told nothing writes another one, and all follow that", async () => {
   const { boardOf, offers } = await departure();
   const [alice, dave] = [boardOf("alice"), boardOf("dave")];
-  await alice.write(kept);
+  await alice.announcer.write(kept);
   const first = await alice.nextSecret(kept);
   expect(await dave.nextSecret(kept)).toBeUndefined();
   await offers("dave");
-  await dave.write(kept);
+  await dave.announcer.write(kept);
   const second = await dave.nextSecret(kept);
   expect(second).toBeDefined();
   expect(await alice.nextSecret(found(first))).toEqual(second);
@@ -84,7 +84,7 @@ it("votes that come while the disk is full are stored at the next look", async (
     if (isFull) throw new Error("ENOSPC");
   });
   for (const { bytes } of unaware.events({ session: unaware.account })) ledger.restore(bytes);
-  await boardOf("alice").write(kept);
+  await boardOf("alice").announcer.write(kept);
   const bob = boardOf("bob", ledger);
   await expect(bob.nextSecret(kept)).rejects.toMatchObject({ code: "Storage" });
   isFull = false;
@@ -94,28 +94,28 @@ it("votes that come while the disk is full are stored at the next look", async (
 it("a key request is owed a quick answer only when no rotation is pending", async () => {
   const { boardOf, remove } = await departure();
   const [alice, dave] = [boardOf("alice"), boardOf("dave")];
-  await alice.write(kept);
+  await alice.announcer.write(kept);
   const rotated = found(await alice.nextSecret(kept));
-  expect(alice.owesKey(rotated)).toBe(false);
+  expect(alice.announcer.owesKey(rotated)).toBe(false);
   await dave.requestKey(kept);
-  expect(alice.owesKey(rotated)).toBe(true);
+  expect(alice.announcer.owesKey(rotated)).toBe(true);
   // With any other key than the announced one, a device would rotate instead of answering.
-  expect(alice.owesKey(kept)).toBe(false);
-  expect(alice.owesKey({ ...rotated, roomKey: kept.roomKey })).toBe(false);
+  expect(alice.announcer.owesKey(kept)).toBe(false);
+  expect(alice.announcer.owesKey({ ...rotated, roomKey: kept.roomKey })).toBe(false);
   remove("erin");
   await dave.requestKey(kept);
-  expect(alice.owesKey(rotated)).toBe(false);
-  expect(alice.owesKey(kept)).toBe(false);
+  expect(alice.announcer.owesKey(rotated)).toBe(false);
+  expect(alice.announcer.owesKey(kept)).toBe(false);
 });
 
 it("a guardian forwards the key to a device without a vote, and to no other requester", async () => {
   const { boardOf } = await departure();
   const [alice, dave, frank] = [boardOf("alice"), boardOf("dave"), boardOf("frank")];
-  await alice.write(kept);
+  await alice.announcer.write(kept);
   const rotated = found(await alice.nextSecret(kept));
   for (const board of [frank, dave]) await board.requestKey(kept);
   expect(await frank.nextSecret(kept)).toBeUndefined();
-  await boardOf("grace").write(rotated);
+  await boardOf("grace").announcer.write(rotated);
   expect(await frank.nextSecret(kept)).toEqual(rotated);
   expect(await dave.nextSecret(kept)).toBeUndefined();
 });

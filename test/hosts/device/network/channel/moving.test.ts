@@ -76,7 +76,7 @@ it("a device that has left leads nobody away who was off at the time", async () 
   remove("erin");
   await meet(2, alice);
   const board = new Board(stolen, firstSecret, () => undefined);
-  await board.write(firstSecret);
+  await board.announcer.write(firstSecret);
   board.close();
   await meet(2, alice, enter("bob", off));
 });
