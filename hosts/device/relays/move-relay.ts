@@ -2,13 +2,11 @@
  * Implements `Home.moveRelay`: copies the documents to the new relay, announces the move at both
  * relays, and waits until this device has followed.
  */
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { OLDEST_RELEASE } from "../../../runtime/ledger/format-support.ts";
-import type { NegotiatedClient } from "../../wire/log-client.ts";
 import { voterIds } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
-import type { PendingWork } from "../account/reconcile.ts";
 import { whileMember } from "../account/refusal.ts";
+import type { DataKey } from "../account/secrets/data-keys.ts";
 import { idsOf } from "../account/sharing.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { readAddress } from "../transport/pasted.ts";
@@ -18,10 +16,19 @@ import { availableKeys } from "../documents/key-ring.ts";
 import { noteUncopied } from "../documents/uncopied-relays.ts";
 import type { OpenDevice } from "../context/lifecycle.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
+import { MoveSteps, relayAwaited } from "./move-steps.ts";
+import type { Connections } from "./move-steps.ts";
 
-/** The timeout of each step of a move to another relay, in epochs. */
-const STEP_WAIT = 60;
 const NAME = "moving the relay";
+const AGAIN = "Call moveRelay again";
+
+interface RelayMove {
+  readonly open: OpenDevice;
+  /** The account's own connection, which follows the move once it reads the departure. */
+  readonly relay: RelayConnection;
+  readonly steps: MoveSteps;
+  readonly to: string;
+}
 
 export async function moveRelay(
   open: OpenDevice,
@@ -41,231 +48,156 @@ export async function moveRelay(
   await whileMember(partsOf(open.account), NAME, signal, async (stop) => {
     const ids = idsOf(ledger.state.constitution.members);
     await open.requireRelease(NAME, ids, OLDEST_RELEASE, stop);
-    const move = new RelayMove(open, relay, stop);
-    const hide = open.reconciler.show(() => ({ kind: "call", subject: NAME, ...move.awaited() }));
+    const steps = new MoveSteps(open, stop);
+    const move = { open, relay, steps, to: url };
+    const hide = open.reconciler.show(() => ({ kind: "call", subject: NAME, ...steps.awaited }));
     try {
-      await move.prepare();
-      await move.copyDocuments(url);
-      await move.to(url);
-      await move.sendDocuments();
+      await readCurrentRelay(move);
+      await awaitFreshKey(move);
+      await copyDocuments(move);
+      await announceAndFollow(move);
+      await retireOldMailbox(move);
+      await sendDocuments(move);
     } finally {
       hide();
     }
   });
 }
 
-/** The members that a step of the move waits for, or else the relay, in words. */
-type Awaited = Pick<PendingWork, "waitingFor" | "error">;
-
-function relayAwaited(label: "current" | "new"): Awaited {
-  return { waitingFor: [], error: `Waiting for the ${label} relay` };
+function readCurrentRelay({ relay, steps }: RelayMove): Promise<void> {
+  return steps.until(
+    () => hasRead(relay),
+    "the current relay is unreachable, so the other devices cannot be told",
+    "If it is permanently unavailable, pass the new URL as `relay` to Home.open (aura device open --relay) on each device, and then on each guardian",
+  );
 }
 
-class RelayMove {
-  /** Describes the current step's wait. */
-  awaited = (): Awaited => relayAwaited("current");
-  readonly #open: OpenDevice;
-  readonly #relay: RelayConnection;
-  readonly #signal: AbortSignal | undefined;
+/** Waits until no removed device knows the channel key, under which the new URL will be announced. */
+function awaitFreshKey({ open, relay, steps }: RelayMove): Promise<void> {
+  // Any voter rotates the key, after a delay that depends on its rank.
+  steps.show(() => ({
+    waitingFor: voterIds(open),
+    error: "Waiting for the relay channel's new key, after the removal of a member",
+  }));
+  return steps.until(
+    () => relay.place().left >= open.ledger.state.constitution.former.length,
+    "a removed device still knows the relay channel's key",
+    "Bring another device online and try again",
+  );
+}
 
-  constructor(open: OpenDevice, relay: RelayConnection, signal: AbortSignal | undefined) {
-    this.#open = open;
-    this.#relay = relay;
-    this.#signal = signal;
-  }
+/** If the copy is incomplete, it notes on the ledger that documents remain at the old relay, so that the devices fetch them later. */
+async function copyDocuments(move: RelayMove): Promise<void> {
+  const { open, relay, steps, to } = move;
+  const from = relay.place().url;
+  if (to === from || relay.client.logs?.() === undefined) return;
+  const keys = await availableKeys(open, steps.signal, (senders) =>
+    steps.show(() => ({ waitingFor: senders() })),
+  );
+  steps.show(() => relayAwaited("new"));
+  const isWhole = await steps.connected([from, to], (both) => copyBetween(move, both, keys.all));
+  if (!isWhole || !keys.isComplete) noteUncopied(open, relay);
+}
 
-  /**
-   * Waits until this device has read the current relay, and no removed device knows the channel key
-   * under which the new URL will be announced.
-   */
-  async prepare(): Promise<void> {
-    await this.#wait(
-      () => this.#hasReadRelay(),
-      "the current relay is unreachable, so the other devices cannot be told",
-      "If it is permanently unavailable, pass the new URL as `relay` to Home.open (aura device open --relay) on each device, and then on each guardian",
+/** Copies the document logs for as long as that makes progress. Returns true if the new relay has them all. */
+async function copyBetween(
+  { open, steps }: RelayMove,
+  { clients: [source, target], errors }: Connections,
+  keys: readonly DataKey[],
+): Promise<boolean> {
+  const from = source.logs?.();
+  const to = target.logs?.();
+  if (from === undefined || to === undefined) return false;
+  const copy: { progress: number; isWhole?: boolean } = { progress: 0 };
+  void copyLogs({ keys, from, to, onProgress: () => void (copy.progress += 1) })
+    .then(
+      (isWhole) => (copy.isWhole = isWhole),
+      (error: unknown) => errors.push(error),
+    )
+    .finally(() => open.notify());
+  // The new relay may turn out to be an Automerge sync server, which has no such logs.
+  const hasEnded = (): boolean => copy.isWhole !== undefined || target.logs?.() === undefined;
+  while (!hasEnded()) {
+    if (errors.length > 0) throw errors[0];
+    const before = copy.progress;
+    await steps.until(
+      () => hasEnded() || errors.length > 0 || copy.progress > before,
+      "the new relay did not confirm the move, or the current one did not deliver the documents",
+      "Check that both are running, and call moveRelay again",
     );
-    const isRotated = (): boolean =>
-      this.#relay.place().left >= this.#open.ledger.state.constitution.former.length;
-    // Any voter rotates the key, after a delay that depends on its rank.
-    this.awaited = () => ({
-      waitingFor: voterIds(this.#open),
-      error: "Waiting for the relay channel's new key, after the removal of a member",
+  }
+  return copy.isWhole === true;
+}
+
+/** Posts the announcements in the order that `moves.ts` explains. */
+async function announceAndFollow(move: RelayMove): Promise<void> {
+  const { open, relay, steps, to } = move;
+  const from = relay.place().url;
+  const { moves, board } = relay.accountChannel;
+  const { arrival, departure } = moves.announce(from, to, open.time.epoch());
+  const arrive = (): Promise<unknown> => steps.post("new", to, moves.channel, arrival);
+  const depart = async (): Promise<void> => {
+    // Record the move even if the relay does not confirm the announcement, which may still take effect.
+    await steps.post("current", from, moves.channel, departure).finally(() => {
+      if (!open.isClosed) moveNotes.write(open, { epoch: open.time.epoch() });
     });
-    await this.#wait(
-      isRotated,
-      "a removed device still knows the relay channel's key",
-      "Bring another device online and try again",
-    );
+    // No device will post events at the old relay again. The votes follow the departure, so that
+    // they cannot use up the quota that it needs.
+    board.announcer.postMembership();
+  };
+  if (to === from) {
+    await arrive();
+    await follow(move);
+  } else if (moves.hasLeft(await steps.post("new", to, moves.channel, moves.probe()))) {
+    await depart();
+    await follow(move);
+    await arrive();
+  } else {
+    await arrive();
+    await depart();
+    await follow(move);
   }
+}
 
-  /**
-   * Copies the document logs to the new relay, before the move is announced. If the copy is
-   * incomplete, it notes on the ledger that documents remain at the old relay, so that the devices
-   * fetch them later.
-   */
-  async copyDocuments(url: string): Promise<void> {
-    const open = this.#open;
-    const from = this.#relay.place().url;
-    if (url === from || this.#relay.client.logs?.() === undefined) return;
-    const keys = await availableKeys(open, this.#signal, (senders) => {
-      this.awaited = () => ({ waitingFor: senders() });
-    });
-    this.awaited = () => relayAwaited("new");
-    const isCopied = await this.#withConnections([from, url], async (source, target, errors) => {
-      const old = source.logs?.();
-      const next = target.logs?.();
-      if (old === undefined || next === undefined) return false;
-      const copy: { steps: number; isWhole?: boolean } = { steps: 0 };
-      const onProgress = (): void => void (copy.steps += 1);
-      void copyLogs({ keys: keys.all, from: old, to: next, onProgress })
-        .then(
-          (isWhole) => (copy.isWhole = isWhole),
-          (error: unknown) => errors.push(error),
-        )
-        .finally(() => open.notify());
-      const hasCopyEnded = (): boolean =>
-        copy.isWhole !== undefined || target.logs?.() === undefined;
-      while (!hasCopyEnded()) {
-        if (errors.length > 0) throw errors[0];
-        const { steps } = copy;
-        await this.#wait(
-          () => hasCopyEnded() || errors.length > 0 || copy.steps > steps,
-          "the new relay did not confirm the move, or the current one did not deliver the documents",
-          "Check that both are running, and call moveRelay again",
-        );
-      }
-      return copy.isWhole === true;
-    });
-    if (!isCopied || !keys.isComplete) noteUncopied(open, this.#relay);
-  }
+/** Waits until this device has switched, and has uploaded the account's records. */
+function follow({ relay, steps, to }: RelayMove): Promise<void> {
+  steps.show(() => relayAwaited("new"));
+  const isUploaded = (): boolean => relay.accountChannel.storedSets.isComplete || isFull(relay);
+  return steps.until(
+    () => relay.place().url === to && hasRead(relay) && isUploaded(),
+    "the move was announced, but the new relay stopped answering or another change came first",
+    AGAIN,
+  );
+}
 
-  /**
-   * Announces the account's move to the relay at `url`, there and at the old relay, and waits until
-   * this device has switched and uploaded the account's records.
-   */
-  async to(url: string): Promise<void> {
-    const relay = this.#relay;
-    const from = relay.place().url;
-    const { accountChannel } = relay;
-    const { moves } = accountChannel;
-    const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
-    const postAtNew = (message: Uint8Array): Promise<readonly Uint8Array[]> =>
-      this.#appendAndConfirm(url, moves.channel, message, "new");
-    // See `moves.ts` for the order of the announcements.
-    const isReturn = url !== from && moves.hasLeft(await postAtNew(moves.probe()));
-    if (!isReturn) await postAtNew(arrival);
-    if (url !== from) {
-      // Record the move even if the relay does not confirm the announcement, which may still take
-      // effect.
-      await this.#appendAndConfirm(from, moves.channel, departure, "current").finally(() => {
-        if (!this.#open.isClosed) moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
-      });
-      // Also post the membership votes at the old relay, where no device will post events again.
-      // They follow the announcement, so that they cannot use up the quota that it needs.
-      accountChannel.board.announcer.postMembership();
-    }
-    this.awaited = () => relayAwaited("new");
-    // Stop waiting if the documents have filled the new relay's quota. That is reported to
-    // `onError`, and the device keeps trying.
-    const isFull = (): boolean => relay.accountChannel.storedSets.isRefused;
-    await this.#wait(
-      () =>
-        relay.place().url === url &&
-        this.#hasReadRelay() &&
-        (relay.accountChannel.storedSets.isComplete || isFull()),
-      "the move was announced, but the new relay stopped answering or another change came first",
-      "Call moveRelay again",
-    );
-    if (isReturn) await postAtNew(arrival);
-    let isOldMailboxRetired = false;
-    relay.accountChannel.mailboxes.retireAutomerge().then(
-      () => (isOldMailboxRetired = true),
-      () => undefined,
-    );
-    await this.#wait(
-      () => isOldMailboxRetired || isFull(),
-      "the account has moved, but the new relay stopped answering",
-      "Call moveRelay again",
-    );
-  }
+function retireOldMailbox({ relay, steps }: RelayMove): Promise<void> {
+  let isRetired = false;
+  relay.accountChannel.mailboxes.retireAutomerge().then(
+    () => (isRetired = true),
+    () => undefined,
+  );
+  return steps.until(
+    () => isRetired || isFull(relay),
+    "the account has moved, but the new relay stopped answering",
+    AGAIN,
+  );
+}
 
-  /** Sends this device's unsent changes to the new relay. */
-  sendDocuments(): Promise<void> {
-    const custody = documentCustody(this.#open);
-    this.awaited = () => {
-      const waitingFor = custody.keySenders;
-      return waitingFor.length > 0 ? { waitingFor } : relayAwaited("new");
-    };
-    return custody.send(this.#signal);
-  }
+/** Sends this device's unsent changes to the new relay. */
+function sendDocuments({ open, steps }: RelayMove): Promise<void> {
+  const custody = documentCustody(open);
+  steps.show(() => {
+    const waitingFor = custody.keySenders;
+    return waitingFor.length > 0 ? { waitingFor } : relayAwaited("new");
+  });
+  return custody.send(steps.signal);
+}
 
-  #hasReadRelay(): boolean {
-    return !["disconnected", "loading"].includes(this.#relay.accountChannel.state);
-  }
+function hasRead({ accountChannel }: RelayConnection): boolean {
+  return !["disconnected", "loading"].includes(accountChannel.state);
+}
 
-  /**
-   * Appends a message at a relay, and confirms it by reading it back on a second connection,
-   * because an Automerge sync server acknowledges nothing. Returns the log's messages.
-   */
-  async #appendAndConfirm(
-    url: string,
-    channel: string,
-    message: Uint8Array,
-    relayLabel: "current" | "new",
-  ): Promise<readonly Uint8Array[]> {
-    this.awaited = () => relayAwaited(relayLabel);
-    const seen: Uint8Array[] = [];
-    const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
-    await this.#withConnections([url, url], async (writer, reader, errors) => {
-      reader.log(channel).read((messages) => seen.push(...messages));
-      writer.log(channel).append(message);
-      await this.#wait(
-        () => isStored() || errors.length > 0,
-        `the ${relayLabel} relay did not confirm the move`,
-        "Check that it is running, and call moveRelay again",
-      );
-      if (!isStored()) throw errors[0];
-    });
-    return seen;
-  }
-
-  /**
-   * Runs `work` with a new connection to each of the two URLs, and an array that collects the
-   * connections' errors.
-   */
-  async #withConnections<Result>(
-    [one, other]: readonly [string, string],
-    work: (one: NegotiatedClient, other: NegotiatedClient, errors: unknown[]) => Promise<Result>,
-  ): Promise<Result> {
-    const errors: unknown[] = [];
-    const connect = (url: string): Promise<NegotiatedClient> =>
-      this.#open.connectTo(url, (error) => void errors.push(error));
-    const clients = [await connect(one), await connect(other)] as const;
-    try {
-      return await work(...clients, errors);
-    } finally {
-      await Promise.all(clients.map((client) => client.close()));
-    }
-  }
-
-  /**
-   * Waits for the condition. Throws `Timeout`, with `what` and `todo` as its message, after
-   * `STEP_WAIT`. Also throws if the call is cancelled or the device closes.
-   */
-  async #wait(condition: () => boolean, what: string, todo: string): Promise<void> {
-    const open = this.#open;
-    const deadline = open.time.epoch() + STEP_WAIT;
-    while (open.time.epoch() < deadline) {
-      const holds = await open.until(condition, 1, this.#signal);
-      open.requireOpen();
-      if (this.#signal?.aborted === true)
-        throw open.aborted(
-          "Cancelled",
-          "moveRelay was cancelled",
-          "A move that was already announced still takes effect; call moveRelay again to change it",
-        );
-      if (holds) return;
-    }
-    throw open.error("Timeout", what, todo);
-  }
+/** The documents may fill the new relay's quota. That is reported to `onError`, and the device keeps trying, so no step waits for it. */
+function isFull({ accountChannel }: RelayConnection): boolean {
+  return accountChannel.storedSets.isRefused;
 }
