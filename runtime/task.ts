@@ -27,13 +27,13 @@ export interface Pause {
   /** Set if the task waits for a write to the device's storage, which nothing may interrupt. */
   readonly isWriting?: true;
   /** @internal The actions that are running or wait for their next attempt: one for each parallel block. */
-  readonly attempts?: readonly Attempt[];
+  readonly attempts?: readonly ActionAttempt[];
   /** @internal For a group of tasks, the pause of each. */
   readonly parts?: readonly Pause[];
 }
 
 /** One call of a step's action. */
-export interface Attempt {
+export interface ActionAttempt {
   readonly step: string;
   /** The attempt's number, from 1. */
   readonly attempt: number;
@@ -109,7 +109,7 @@ export function stored(write: Awaitable<void>): Task<void> {
  * which action is running.
  */
 export function* attempting<Result>(
-  attempt: Attempt,
+  attempt: ActionAttempt,
   task: Iterator<Pause, Result, void>,
 ): Task<Result> {
   try {

@@ -37,7 +37,7 @@ import { PartyLedger } from "../wire/ledger.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import type { ClientOptions } from "./options.ts";
 import type { StoredSession } from "./folder/session.ts";
-import type { Link } from "../wire/link.ts";
+import type { SessionLink } from "../wire/link.ts";
 import { sessionOf } from "../wire/opening.ts";
 import type { Roster } from "../wire/opening.ts";
 import { ENDLESS_SECONDS } from "../wire/web-frames.ts";
@@ -52,7 +52,7 @@ interface ClientRolesOptions {
   readonly roster: Roster;
   readonly device: Device;
   /** The acknowledged exchange of events with the server. */
-  readonly link: Link;
+  readonly link: SessionLink;
   readonly stored: StoredSession | undefined;
   /** Pauses the roles without aborting the session, so that a later run can resume them. */
   readonly off: AbortSignal;
@@ -334,7 +334,7 @@ export class ClientRoles {
  * Reports each change of the client's first wait to the server. It does so only after the server's
  * own roles have ended, because the server records waits only then.
  */
-function reportWaits(progress: Progress, link: Link): () => void {
+function reportWaits(progress: Progress, link: SessionLink): () => void {
   let lastReported = "";
   const report = (): void => {
     const wait = waitToReport(progress);

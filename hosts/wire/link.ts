@@ -9,7 +9,7 @@ import { firstBatch } from "./ledger.ts";
 import type { LinkBacklog } from "./link-backlog.ts";
 import type { Frame } from "./web-frames.ts";
 
-export class Link {
+export class SessionLink {
   readonly backlog: LinkBacklog;
   /** The number of the peer's events that this side has, and so acknowledges. */
   received = 0;

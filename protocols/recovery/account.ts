@@ -89,7 +89,7 @@ export interface RecoveryIdentity {
 }
 
 /** The state of another recovery session of the same account. */
-interface Attempt {
+interface OtherAttempt {
   readonly isOver: boolean;
   /** The guardians that approved the attempt and have not aborted since. */
   readonly approvedBy: readonly string[];
@@ -101,7 +101,7 @@ interface Attempt {
 export function otherAttempts(
   ledger: Ledger,
   { session, guardians, threshold }: RecoveryIdentity,
-): readonly Attempt[] {
+): readonly OtherAttempt[] {
   const others = recentSessions(ledger).filter(
     ({ id, protocol }) => protocol === "recovery" && id !== session,
   );

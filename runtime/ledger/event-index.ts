@@ -37,7 +37,7 @@ import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, survivingEvents, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
 import { type PredecessorLookup, AuthorChains, rankedEnds, unknown } from "./author-chains.ts";
-import { History, type Link } from "./archive/history.ts";
+import { History, type ChainLink } from "./archive/history.ts";
 import { groupEvents } from "./grouped.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";
 import type { EventFilter } from "./filter.ts";
@@ -311,7 +311,7 @@ export class EventIndex {
    * Removes archived or expired events from memory, without reporting a retraction. Records that
    * each predecessor has a successor, so that it is not mistaken for its author's last event.
    */
-  #evict(links: readonly Link[]): void {
+  #evict(links: readonly ChainLink[]): void {
     const counted: SignedEvent[] = [];
     const ends = new Set(
       [...groupEvents(this.inMemory(), ({ author }) => author).keys()].flatMap((id) =>

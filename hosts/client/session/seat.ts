@@ -12,7 +12,7 @@ import type { ClientOptions } from "../options.ts";
 import type { ClientRoles } from "../roles.ts";
 import type { ClientSocket } from "../socket.ts";
 import type { StoredSession } from "../folder/session.ts";
-import { Link } from "../../wire/link.ts";
+import { SessionLink } from "../../wire/link.ts";
 import { LinkBacklog } from "../../wire/link-backlog.ts";
 import type { Welcome } from "../../wire/web-frames.ts";
 import { DIALLING, nextConnection, nextRun } from "./state.ts";
@@ -32,7 +32,7 @@ export class ClientSeat {
   /** Set once another page has opened the stored session, so that this seat's state is stale. */
   superseded: Superseded | undefined;
   /** The acknowledged exchange of events with the server, which outlasts single connections. */
-  readonly link: Link;
+  readonly link: SessionLink;
   /**
    * Wakes the watchers of the client's session state. Notify only after a complete change, such as
    * a whole frame, because the application sees the state immediately.
@@ -72,7 +72,10 @@ export class ClientSeat {
     this.protocol = protocol;
     this.options = options;
     const backlog = new LinkBacklog(options.time, () => this.socket?.isOpen === true);
-    this.link = new Link(backlog, options.folder !== undefined || options.room !== undefined);
+    this.link = new SessionLink(
+      backlog,
+      options.folder !== undefined || options.room !== undefined,
+    );
   }
 
   get connection(): ConnectionState {

@@ -39,11 +39,11 @@ import { packageHash as hashOf, publicPackageOf } from "../../../protocols/share
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { cooldownOfKit, isKitId } from "../../../runtime/account/kit.ts";
 
-export type Attempt = LoggedSession<RecoveryParams>;
+export type RecoveryAttempt = LoggedSession<RecoveryParams>;
 
 /** A recovery whose constitution this device has adopted. */
 export interface AdoptedRecovery {
-  readonly attempt: Attempt;
+  readonly attempt: RecoveryAttempt;
   /** The constitution that the recovery started from. `constitution` is its result. */
   readonly base: Constitution;
   readonly constitution: Constitution;
@@ -78,7 +78,7 @@ export class RecoveryLog {
    * Returns the guardians that have dealt their share, which each does only after its cooldown has
    * passed without a veto.
    */
-  dealersOf(attempt: Attempt): readonly string[] {
+  dealersOf(attempt: RecoveryAttempt): readonly string[] {
     const { ledger } = this.#context;
     const dealt = new Set(
       this.resharingsOf(attempt).flatMap((child) =>
@@ -88,7 +88,7 @@ export class RecoveryLog {
     return membersOf(attempt.participants, "guardian").filter((id) => dealt.has(id));
   }
 
-  isByKit({ leader }: Attempt): boolean {
+  isByKit({ leader }: RecoveryAttempt): boolean {
     return isKitId(this.#context.ledger.state.constitution, leader);
   }
 
@@ -97,7 +97,7 @@ export class RecoveryLog {
    * dealt, and the sponsor has confirmed that the new devices have their shares. A kit commits by
    * its endorsement, which it writes to the ledger only once the succession has it.
    */
-  isCommitted(attempt: Attempt): boolean {
+  isCommitted(attempt: RecoveryAttempt): boolean {
     const { ledger } = this.#context;
     if (this.isByKit(attempt))
       return endorsements
@@ -118,7 +118,7 @@ export class RecoveryLog {
    * Returns true if the recovery is committed, and its dealers include a threshold of the current
    * guardians who hold the key, or it is by a present kit whose cooldown has been respected.
    */
-  isAuthentic(attempt: Attempt): boolean {
+  isAuthentic(attempt: RecoveryAttempt): boolean {
     if (!this.isCommitted(attempt)) return false;
     if (this.isByKit(attempt)) return this.#isByPresentKit(attempt) && !this.awaitsVerdict(attempt);
     const shared = this.#packages.ofGuardians(this.keysetOf(attempt) ?? "");
@@ -136,7 +136,7 @@ export class RecoveryLog {
   }
 
   /** Returns true if the attempt is by a kit with a cooldown, and this member has not accepted it. */
-  awaitsVerdict(attempt: Attempt): boolean {
+  awaitsVerdict(attempt: RecoveryAttempt): boolean {
     const { ledger, device } = this.#context;
     if (cooldownOfKit(attempt.leader) === 0 || !this.#isByPresentKit(attempt)) return false;
     const { members, former, voters } = ledger.state.constitution;
@@ -157,7 +157,7 @@ export class RecoveryLog {
       );
   }
 
-  #isByPresentKit({ leader }: Attempt): boolean {
+  #isByPresentKit({ leader }: RecoveryAttempt): boolean {
     return kitsOf(this.#context.ledger).some(({ id }) => id === leader);
   }
 
@@ -165,7 +165,7 @@ export class RecoveryLog {
    * Returns true if a recovery has committed that this attempt does not know of, and one of the two
    * is by a kit. Guardians prevent that among themselves, by supporting one attempt at a time.
    */
-  hasRival(attempt: Attempt): boolean {
+  hasRival(attempt: RecoveryAttempt): boolean {
     const { former } = this.#context.ledger.state.constitution;
     const known = new Set([...membersOf(attempt.participants, "owner"), ...idsOf(former)]);
     return this.sessions
@@ -205,7 +205,7 @@ export class RecoveryLog {
    * Returns the recovery's details if it is committed and this device has adopted its result, the
    * constitution two heights above the one that it started from.
    */
-  adopted(attempt: Attempt): AdoptedRecovery | undefined {
+  adopted(attempt: RecoveryAttempt): AdoptedRecovery | undefined {
     const known = this.#adopted.get(attempt.id);
     if (known !== undefined) return known;
     const base = this.isCommitted(attempt) ? this.baseOf(attempt) : undefined;
@@ -235,11 +235,11 @@ export class RecoveryLog {
    * Returns all recovery attempts, oldest first and in the same order on every member: by the
    * constitution height at which their new devices would start voting, then by their start.
    */
-  chronological(): readonly Attempt[] {
-    const height = ({ params }: Attempt): number => params.add[0]?.votingKey.from ?? 0;
+  chronological(): readonly RecoveryAttempt[] {
+    const height = ({ params }: RecoveryAttempt): number => params.add[0]?.votingKey.from ?? 0;
     // An attempt expires a fixed time after its start plus its cooldown, so this difference orders
     // attempts by their start.
-    const start = ({ expires = 0, params }: Attempt): number => expires - params.cooldown;
+    const start = ({ expires = 0, params }: RecoveryAttempt): number => expires - params.cooldown;
     return this.sessions
       .all()
       .toSorted((a, b) => height(a) - height(b) || start(a) - start(b) || (a.id < b.id ? -1 : 1));
@@ -285,7 +285,7 @@ export class RecoveryLog {
    * Returns the attempt's *base*: the constitution from just before this device admitted the
    * attempt's new devices as non-voters. Returns `undefined` if it has not admitted them.
    */
-  baseOf({ params: { add } }: Attempt): Constitution | undefined {
+  baseOf({ params: { add } }: RecoveryAttempt): Constitution | undefined {
     const admitting = lineageOf(this.#context.ledger).findLast(({ devices }) =>
       add.every(({ device }) => idsOf(devices).includes(device)),
     );
@@ -301,7 +301,7 @@ export class RecoveryLog {
    * Describes the attempt for `policy.recovery.isWanted`. With `base`, it includes the confirmation
    * code that the users compare.
    */
-  request(attempt: Attempt, base?: Constitution): RecoveryRequest {
+  request(attempt: RecoveryAttempt, base?: Constitution): RecoveryRequest {
     const { add, remove, cooldown, nextThreshold: threshold } = attempt.params;
     return {
       ...(base === undefined
@@ -319,7 +319,7 @@ export class RecoveryLog {
    * Returns the name of the key that the attempt hands over, once its sponsor has proposed the
    * resharing.
    */
-  keysetOf(attempt: Attempt): string | undefined {
+  keysetOf(attempt: RecoveryAttempt): string | undefined {
     const { ledger } = this.#context;
     if (this.isByKit(attempt)) return "";
     const [proposal] = this.resharingsOf(attempt).flatMap(({ id }) =>
@@ -333,7 +333,7 @@ export class RecoveryLog {
    * Returns the resharing sessions nested in a recovery attempt, in which the guardians deal shares
    * to the new devices.
    */
-  resharingsOf({ id, leader }: Attempt): readonly LoggedSession<ResharingParams>[] {
+  resharingsOf({ id, leader }: RecoveryAttempt): readonly LoggedSession<ResharingParams>[] {
     return this.#packages.resharings
       .all()
       .filter((child) => child.caller === id && child.leader === leader);

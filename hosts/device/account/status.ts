@@ -11,7 +11,7 @@ import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
 import type { Sharing } from "./options.ts";
 import { pendingRecoveryStart } from "./recovery/admission.ts";
 import { awaitedIn, cooldownEnd, isVetoed, refusalsOf } from "./recovery/progress.ts";
-import type { Attempt } from "./recovery-log.ts";
+import type { RecoveryAttempt } from "./recovery-log.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { abortedBy } from "./session-log.ts";
 import { guardiansOf, withoutFormer } from "./sharing.ts";
@@ -249,7 +249,7 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
  * Returns true if a veto has ended the attempt for this device. The guardians and the new device go
  * on until enough guardians have approved, since only then does a thief's veto count against it.
  */
-function isVetoFinal({ ledger, device }: KeyContext, attempt: Attempt): boolean {
+function isVetoFinal({ ledger, device }: KeyContext, attempt: RecoveryAttempt): boolean {
   if (!membersOf(attempt.participants, "owner").includes(device.id))
     return isVetoed(ledger, attempt);
   return abortedBy(ledger, attempt, "owner").length >= attempt.params.vetoes;

@@ -17,7 +17,7 @@ import { join } from "../network/invitation.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { isUnused, withAttempt } from "./set-up.ts";
-import type { Attempt } from "./set-up.ts";
+import type { SetUpAttempt } from "./set-up.ts";
 import { downloadEncryption, downloadRelayClient } from "./downloads.ts";
 import {
   hasAccountRecord,
@@ -179,7 +179,7 @@ async function joinOnDisk(
   id: string,
   admit: Admit,
   disk: Disk,
-  { store, succeed }: Attempt,
+  { store, succeed }: SetUpAttempt,
 ): Promise<void> {
   const unfinished = unfinishedRecovery(home, id, store);
   if (unfinished === undefined) requireEmpty(store, home);

@@ -20,7 +20,7 @@ import { stretch } from "./passphrase.ts";
 import { PLATFORM } from "./platform.ts";
 import { isStamped } from "./stamp.ts";
 
-export interface Attempt {
+export interface SetUpAttempt {
   readonly store: KeyStore;
   /** Stores the account record, and erases the keys of the other attempts. */
   readonly succeed: (id: string, account: AccountRecord) => void;
@@ -52,7 +52,7 @@ export function isUnused(home: HomeFolder, files: Files): boolean {
 export async function withAttempt(
   home: HomeFolder,
   files: Files,
-  work: (attempt: Attempt) => Promise<void>,
+  work: (attempt: SetUpAttempt) => Promise<void>,
   signal?: AbortSignal,
 ): Promise<void> {
   const { folder } = home;
@@ -68,7 +68,7 @@ export async function withAttempt(
 async function runAttempt(
   home: HomeFolder,
   files: Files,
-  work: (attempt: Attempt) => Promise<void>,
+  work: (attempt: SetUpAttempt) => Promise<void>,
   signal?: AbortSignal,
 ): Promise<void> {
   const { passphrase } = home;
@@ -80,7 +80,7 @@ async function runAttempt(
   const stretched =
     passphrase === undefined ? undefined : await stretch(home, passphrase, salt(), { signal });
   const options = keyStoreOptions(home, stretched);
-  const succeed: Attempt["succeed"] = (id, account) => {
+  const succeed: SetUpAttempt["succeed"] = (id, account) => {
     // A new `KeyStore` checks the key file again, which a call without the lock cannot rely on.
     const store = new KeyStore(options, files);
     onDisk(() => eraseOtherAttempts(files, folder));

@@ -14,7 +14,7 @@ import type { KitFindings } from "../account/kits/open-keys.ts";
 import type { KitSecrets } from "../account/kits/secrets.ts";
 import { SUCCESSION_LOG, encodeLink, follow } from "../account/kits/succession.ts";
 import { isVoted, linksFrom, provenLink, readLink } from "../account/kits/succession.ts";
-import type { Link } from "../account/kits/succession.ts";
+import type { SuccessionLink } from "../account/kits/succession.ts";
 import { rosterAfter } from "../account/recovery-log.ts";
 import { NOTICES_LOG } from "../network/channel/board.ts";
 import { MOVES_LOG, MoveList } from "../network/channel/moves.ts";
@@ -35,11 +35,11 @@ export interface KitView extends KitFindings, Pick<Channels, "ahead" | "shutOutB
   readonly ledger: MemoryLedger;
   readonly place: AccountPlace;
   /** The links that the succession at the relay has after the kit's anchor. */
-  readonly path: readonly Link[];
+  readonly path: readonly SuccessionLink[];
   /** Every channel key that is sealed to the kit, whoever chose it. */
   readonly roomKeys: readonly Uint8Array[];
   /** Appends the links that lead to the ledger's constitution, and then this one. Returns the new `path`. */
-  readonly extend: (link: Link) => Promise<readonly Link[]>;
+  readonly extend: (link: SuccessionLink) => Promise<readonly SuccessionLink[]>;
   /** Reads the events in the account's mailbox, without admitting them. */
   readonly readMailbox: () => Promise<readonly SignedEvent[]>;
 }
@@ -166,7 +166,7 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   }
 }
 
-function ledgerAlong(start: AccountRoster, path: readonly Link[]): MemoryLedger {
+function ledgerAlong(start: AccountRoster, path: readonly SuccessionLink[]): MemoryLedger {
   const ledger = new MemoryLedger(start);
   for (const link of path) {
     ledger.receive(bytesOf(link.proof), []);
@@ -180,12 +180,18 @@ function bytesOf(events: readonly SignedEvent[]): readonly Uint8Array[] {
   return events.map(({ bytes }) => bytes);
 }
 
-async function readLinks(visit: RelayVisit, boardKey: Uint8Array): Promise<readonly Link[]> {
+async function readLinks(
+  visit: RelayVisit,
+  boardKey: Uint8Array,
+): Promise<readonly SuccessionLink[]> {
   return (await visit.read(boardKey, SUCCESSION_LOG)).flatMap((message) => readLink(message) ?? []);
 }
 
 /** Returns the roster that the card names, if the succession has its first constitution and its anchor. */
-function startingRoster(card: Note<KitCard>, links: readonly Link[]): AccountRoster | undefined {
+function startingRoster(
+  card: Note<KitCard>,
+  links: readonly SuccessionLink[],
+): AccountRoster | undefined {
   const named = card.payload.roster.map(
     (hash) => links.find(({ result }) => result.hash === toHex(hash))?.result,
   );

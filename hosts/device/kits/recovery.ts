@@ -16,7 +16,7 @@ import { ableHolders } from "../account/key-change/targets.ts";
 import { openDataKeys, openKey } from "../account/kits/open-keys.ts";
 import { kitSecrets } from "../account/kits/secrets.ts";
 import type { KitSecrets } from "../account/kits/secrets.ts";
-import type { Attempt } from "../account/recovery-log.ts";
+import type { RecoveryAttempt } from "../account/recovery-log.ts";
 import { beforeAdmission } from "../account/recovery/admission.ts";
 import { isVetoed } from "../account/recovery/progress.ts";
 import { isSuperseded } from "../account/recovery/superseded.ts";
@@ -180,7 +180,7 @@ class KitRecovery {
   }
 
   /** Appends the kit's endorsement to the succession. It is the commit if no rival is before it. */
-  #commit(sponsor: KitSponsor, attempt: Attempt | undefined): Promise<Failure | undefined> {
+  #commit(sponsor: KitSponsor, attempt: RecoveryAttempt | undefined): Promise<Failure | undefined> {
     const { ledger, time, account } = this.#open;
     const { recoveries, recoverySet } = partsOf(account);
     return this.#visit(async (view) => {

@@ -18,9 +18,9 @@ import { cooldownOfKit } from "../../../runtime/account/kit.ts";
 import { partsOf } from "../account/device.ts";
 import { WEEK } from "../account/key-change/context.ts";
 import type { KitSecrets } from "../account/kits/secrets.ts";
-import type { Link } from "../account/kits/succession.ts";
+import type { SuccessionLink } from "../account/kits/succession.ts";
 import { rosterAfter } from "../account/recovery-log.ts";
-import type { Attempt } from "../account/recovery-log.ts";
+import type { RecoveryAttempt } from "../account/recovery-log.ts";
 import { kitSleepsSince } from "../account/recovery/cooldown.ts";
 import { abortedBy } from "../account/session-log.ts";
 import type { OpenDevice } from "../context/lifecycle.ts";
@@ -34,7 +34,7 @@ interface SponsorOptions {
   /** Resolves once the account's devices can read the request. */
   readonly publish: () => Promise<void>;
   /** Commits the attempt, after its cooldown. */
-  readonly commit: (attempt: Attempt | undefined) => Promise<Verdict>;
+  readonly commit: (attempt: RecoveryAttempt | undefined) => Promise<Verdict>;
 }
 
 export class KitSponsor {
@@ -102,7 +102,7 @@ export class KitSponsor {
   }
 
   /** Signs the link that commits the attempt, without writing it to the ledger. */
-  endorse({ id: session, params }: Attempt, base: Constitution): Link {
+  endorse({ id: session, params }: RecoveryAttempt, base: Constitution): SuccessionLink {
     const { ledger, time } = this.#open;
     const { device } = this;
     const { constitution: result } = rosterAfter(ledger, params, base);
@@ -115,7 +115,7 @@ export class KitSponsor {
     return { admitted: ledger.state.constitution, result, proof };
   }
 
-  #attempt(): Attempt | undefined {
+  #attempt(): RecoveryAttempt | undefined {
     return partsOf(this.#open.account).recoveries.sessions.get(this.#session);
   }
 

@@ -14,7 +14,7 @@ import { KITS_SESSION, issuedKits, kitsOf } from "../account/kit-records/notes.t
 import type { Kit, KitAtRelay } from "../account/kit-records/notes.ts";
 import { SUCCESSION_LOG, encodeLink, follow, isVoted } from "../account/kits/succession.ts";
 import { linksFrom, readLink } from "../account/kits/succession.ts";
-import type { Link } from "../account/kits/succession.ts";
+import type { SuccessionLink } from "../account/kits/succession.ts";
 import type { DueWork } from "../account/reconcile.ts";
 import { beforeAdmission } from "../account/recovery/admission.ts";
 import { idsOf, lineageOf } from "../account/sharing.ts";
@@ -57,7 +57,7 @@ export class KitUpkeep {
   isIdle = false;
   readonly #open: OpenDevice;
   readonly #lastSeen: PositionStore<LastSeen>;
-  readonly #links = new WeakMap<Uint8Array, Link | undefined>();
+  readonly #links = new WeakMap<Uint8Array, SuccessionLink | undefined>();
   /** The channel key as sealed to each kit, by `channelDigest`. */
   readonly #sealedKeys = new Map<string, Uint8Array>();
   #logs: Logs | undefined;
@@ -209,7 +209,7 @@ export class KitUpkeep {
   }
 
   /** Returns true for a kit's recovery from this member's constitution that the ledger lacks. */
-  #isUnknownCommit({ admitted, proof }: Link): boolean {
+  #isUnknownCommit({ admitted, proof }: SuccessionLink): boolean {
     const { ledger } = this.#open;
     const { constitution } = beforeAdmission(ledger) ?? ledger.state;
     return (
@@ -236,7 +236,7 @@ export class KitUpkeep {
     { succession, cards }: Logs,
     relay: RelayConnection,
     tips: ReadonlySet<string>,
-    unvoted: readonly Link[],
+    unvoted: readonly SuccessionLink[],
   ): readonly Missing[] {
     const { ledger, device } = this.#open;
     const kits = kitsOf(ledger);
@@ -264,7 +264,7 @@ export class KitUpkeep {
   }
 
   /** Returns the adopted links whose proof no voter has copied. Unlike votes, it can be retracted with its authors. */
-  #uncopied(unvoted: readonly Link[]): readonly Link[] {
+  #uncopied(unvoted: readonly SuccessionLink[]): readonly SuccessionLink[] {
     const { ledger } = this.#open;
     const copied = new Set(copiedBy(ledger, voterIds(this.#open)).map(({ hash }) => hash));
     return unvoted.filter(
@@ -280,7 +280,7 @@ export class KitUpkeep {
     this.#open.notify();
   }
 
-  #linksIn({ succession }: Logs): readonly Link[] {
+  #linksIn({ succession }: Logs): readonly SuccessionLink[] {
     return succession.messages.flatMap(
       (message) => getOrMake(this.#links, message, () => readLink(message)) ?? [],
     );

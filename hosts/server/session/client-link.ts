@@ -8,7 +8,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { countedBack, stalledTime } from "../../../runtime/wait/stall-periods.ts";
 import type { LinkBacklog } from "../../wire/link-backlog.ts";
-import { Link } from "../../wire/link.ts";
+import { SessionLink } from "../../wire/link.ts";
 import { refuse } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import { FINISHED, readFrame, writeFrame } from "../../wire/web-frames.ts";
@@ -78,7 +78,7 @@ export class ClientLink {
   heardAt: number;
   readonly #options: ClientLinkOptions;
   /** Numbers, resends and acknowledges events across this client's connections. */
-  readonly #link: Link;
+  readonly #link: SessionLink;
   #socket: WebSocket | undefined;
   #attachedAt = 0;
   /** The number of the session's events that have been processed for this client. */
@@ -98,7 +98,7 @@ export class ClientLink {
 
   constructor(options: ClientLinkOptions) {
     this.#options = options;
-    this.#link = new Link(options.backlog, options.isResumed);
+    this.#link = new SessionLink(options.backlog, options.isResumed);
     this.heardAt = options.time.epoch();
   }
 

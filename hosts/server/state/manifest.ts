@@ -13,7 +13,7 @@ import type { StepCount } from "../../../runtime/session/history/step-counts.ts"
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
 import type { Silence } from "../../../runtime/session/role/duration.ts";
 import type { FailureRule, StepFailure } from "../../../runtime/session/journal/stalls.ts";
-import type { Attempt } from "../../../runtime/task.ts";
+import type { ActionAttempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
 import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -146,7 +146,7 @@ export interface Manifest {
   /** The roles' waits as of the last write. */
   readonly waits?: readonly Wait[] | undefined;
   /** The actions that were running or waiting for a retry at the last write. */
-  readonly running?: readonly Attempt[] | undefined;
+  readonly running?: readonly ActionAttempt[] | undefined;
   /**
    * The conditions for keeping a stream alive. Set at the opening, if the protocol has a stream.
    */

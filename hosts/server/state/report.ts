@@ -6,7 +6,7 @@
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
-import type { Attempt } from "../../../runtime/task.ts";
+import type { ActionAttempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
 import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import type { Ending, Manifest, Wait } from "./manifest.ts";
@@ -76,7 +76,7 @@ export interface PlayingRoles extends SideEffectStatus {
    */
   readonly activity: Activity;
   readonly waits: readonly Wait[];
-  readonly running: readonly Attempt[];
+  readonly running: readonly ActionAttempt[];
   /** The periods in which the roles could have run but did not, which extend their deadlines. */
   readonly outages: readonly Outage[];
   /**

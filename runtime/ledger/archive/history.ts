@@ -26,7 +26,7 @@ import { KEY_BYTES, SortedTable } from "./table.ts";
  * An event's hash and that of its author's previous event: the content of the leaf that remains
  * when the event expires.
  */
-export type Link = Pick<SignedEvent, "hash" | "previous">;
+export type ChainLink = Pick<SignedEvent, "hash" | "previous">;
 
 /** Access to the ledger's in-memory events. None of these calls notifies a subscriber. */
 interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
@@ -36,7 +36,7 @@ interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
   /** Puts an archived event back into memory, without checking it again. */
   readonly load: (event: SignedEvent) => void;
   /** Removes events from memory once they are archived or expired. Some may never have arrived. */
-  readonly evict: (events: readonly Link[]) => void;
+  readonly evict: (events: readonly ChainLink[]) => void;
 }
 
 /** A ledger's events that are no longer in memory: the archived and the expired ones. */

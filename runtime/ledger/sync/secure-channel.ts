@@ -25,7 +25,7 @@ import { Inbox } from "./inbox.ts";
 import { newerMessage } from "../../value/newer-message.ts";
 
 /** A secure channel to an authenticated device. */
-export interface Link {
+export interface PeerLink {
   /** The peer's device id. */
   readonly peer: string;
   readonly channel: Channel;
@@ -61,7 +61,7 @@ const COUNTER_OFFSET = 4;
 export async function secureChannel(
   channel: Channel,
   { device, ledger, signal }: LinkOptions,
-): Promise<Link> {
+): Promise<PeerLink> {
   const inbox = Inbox.of(channel);
   const stop = (): void => channel.close();
   signal?.addEventListener("abort", stop);
@@ -80,7 +80,7 @@ async function handshake(
   channel: Channel,
   inbox: Inbox,
   { device, ledger }: LinkOptions,
-): Promise<Link> {
+): Promise<PeerLink> {
   const ephemeralSecret = device.random(32);
   const ownHello = await sealingKeyOf(ephemeralSecret);
   channel.send(ownHello);

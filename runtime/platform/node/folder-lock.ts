@@ -12,7 +12,7 @@ type Unlock = () => void;
  * The result of one locking method: an unlock function, `"busy"`, or an `Error` that says why the
  * method is unavailable.
  */
-type Attempt = Unlock | "busy" | Error;
+type LockResult = Unlock | "busy" | Error;
 
 /**
  * The `open` flags that also lock the file, on systems that have them. Node passes them on but does
@@ -79,7 +79,7 @@ function lockOpened(folder: string, file: number, inUse: () => Error): Unlock {
  * Locks the file with the `flock` program. The lock belongs to the open file, so it outlives the
  * program and ends when the file is closed.
  */
-function lockWithProgram(file: number): Attempt {
+function lockWithProgram(file: number): LockResult {
   const { status, error, stderr } = requireNodeModule("node:child_process").spawnSync(
     "flock",
     ["-n", "-x", "3"],
@@ -92,7 +92,7 @@ function lockWithProgram(file: number): Attempt {
   return status === 1 && stderr === "" ? "busy" : (error ?? new Error(stderr.trim()));
 }
 
-function lockWithSqlite(path: string): Attempt {
+function lockWithSqlite(path: string): LockResult {
   let database: Database.Database | undefined;
   try {
     const load: (name: "libsql") => typeof Database = requireNodeModule(

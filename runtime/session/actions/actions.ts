@@ -31,7 +31,7 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { attempting, drive, stored } from "../../task.ts";
-import type { Attempt, Task } from "../../task.ts";
+import type { ActionAttempt, Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { snapshotOf } from "../../value/snapshot.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
@@ -500,7 +500,7 @@ export class Actions {
    * Makes all that an action can read durable, together with the intent of a `once` action. Returns
    * false if its step is over, which the write leaves time for.
    */
-  *#storeBefore({ step, call, state }: PendingCall, attempt: Attempt): Task<boolean> {
+  *#storeBefore({ step, call, state }: PendingCall, attempt: ActionAttempt): Task<boolean> {
     const { secret, effects, runLog } = this.#env;
     const key = journalKey(this.#env, call);
     // Without its journal, the role cannot tell whether the action has answered.

@@ -9,7 +9,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Retry } from "../../../dsl/model/retry.ts";
 import type { Instruction } from "../../interpreter/instruction.ts";
 import { attempting, isPromise } from "../../task.ts";
-import type { Task, Attempt } from "../../task.ts";
+import type { Task, ActionAttempt } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { MAX_SECONDS, epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -104,7 +104,7 @@ export class Attempts {
   }
 
   /** The running or next attempt, as it is shown to the operator. */
-  get current(): Attempt {
+  get current(): ActionAttempt {
     const attempt = { step: this.#call.label, attempt: this.number };
     return this.number === 1 ? attempt : { ...attempt, cause: causeOf(this.#error) };
   }

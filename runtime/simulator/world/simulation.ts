@@ -89,7 +89,7 @@ export interface SimulationOptions extends HostHooks {
  * The connection between two devices, with a replicator at each end for each ledger that they
  * share.
  */
-interface Link {
+interface SimulatedLink {
   ends: readonly [SimulatedDevice, SimulatedDevice];
   replicators: readonly Replicator[];
 }
@@ -104,7 +104,7 @@ export class Simulation {
   readonly network: SimulatedNetwork;
   readonly #options: SimulationOptions;
   readonly #devices = new Map<string, SimulatedDevice>();
-  readonly #links: Link[] = [];
+  readonly #links: SimulatedLink[] = [];
   readonly #twins: SimulatedDevice[] = [];
   /** The pending user functions for which simulated time waits, up to `signalPatience`. */
   readonly #runningActions = new RealWork();
@@ -462,7 +462,7 @@ export class Simulation {
   }
 
   /** Closes a link's connections, and opens new ones unless one of its devices is off. */
-  #connect(link: Link): void {
+  #connect(link: SimulatedLink): void {
     disconnect(link);
     const [left, right] = link.ends;
     if (left.state === "off" || right.state === "off") return;
@@ -480,7 +480,7 @@ export class Simulation {
   }
 }
 
-function disconnect(link: Link): void {
+function disconnect(link: SimulatedLink): void {
   for (const each of link.replicators) each.close();
   link.replicators = [];
 }

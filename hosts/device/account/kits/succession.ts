@@ -27,7 +27,7 @@ import { nestedResharing } from "../nested-resharing.ts";
 import { idsOf, lineageOf } from "../sharing.ts";
 
 /** One change: a constitution, or the two of a recovery. A constitution that a card names needs no proof. */
-export interface Link {
+export interface SuccessionLink {
   readonly admitted?: Constitution | undefined;
   readonly result: Constitution;
   readonly proof: readonly SignedEvent[];
@@ -44,12 +44,12 @@ const schema = v.strictObject({
 });
 
 /** Caches whether a link is proven. That depends only on its predecessor, which it names by hash. */
-const verdicts = new WeakMap<Link, boolean>();
+const verdicts = new WeakMap<SuccessionLink, boolean>();
 
 /** Caches `isVoteFor` by the two constitutions' hashes, since a device builds the missing links after every event. */
 const checkedVotes = new WeakMap<SignedEvent, Map<string, boolean>>();
 
-export function encodeLink({ admitted, result, proof }: Link): Uint8Array {
+export function encodeLink({ admitted, result, proof }: SuccessionLink): Uint8Array {
   return encode({
     version: 2,
     ...(admitted && { admitted: plainConstitution(admitted) }),
@@ -58,7 +58,7 @@ export function encodeLink({ admitted, result, proof }: Link): Uint8Array {
   });
 }
 
-export function readLink(message: Uint8Array): Link | undefined {
+export function readLink(message: Uint8Array): SuccessionLink | undefined {
   const reading = readCbor(message, { maxBytes: message.length, maxDepth: 8 });
   const parsed = v.safeParse(schema, reading.ok ? reading.value : undefined);
   if (!parsed.success) return undefined;
@@ -79,8 +79,11 @@ export function eventsIn(encoded: readonly Uint8Array[]): readonly SignedEvent[]
 }
 
 /** Returns the links that lead from `anchor` to the latest constitution, given the log's links in order. */
-export function follow(anchor: Constitution, links: readonly Link[]): readonly Link[] {
-  const path: Link[] = [];
+export function follow(
+  anchor: Constitution,
+  links: readonly SuccessionLink[],
+): readonly SuccessionLink[] {
+  const path: SuccessionLink[] = [];
   for (;;) {
     const at = path.at(-1)?.result ?? anchor;
     const next = links.find(
@@ -93,7 +96,7 @@ export function follow(anchor: Constitution, links: readonly Link[]): readonly L
   }
 }
 
-export function isVoted({ admitted, proof }: Link): boolean {
+export function isVoted({ admitted, proof }: SuccessionLink): boolean {
   return admitted === undefined && proof.every(({ type }) => type === "AdoptConstitution");
 }
 
@@ -101,9 +104,9 @@ export function isVoted({ admitted, proof }: Link): boolean {
  * Builds the links from the constitution with the hash `from` to the ledger's current one, as far
  * as the ledger can prove them.
  */
-export function linksFrom(ledger: Ledger, from: string): readonly Link[] {
+export function linksFrom(ledger: Ledger, from: string): readonly SuccessionLink[] {
   const chain = lineageOf(ledger).toReversed();
-  const links: Link[] = [];
+  const links: SuccessionLink[] = [];
   for (let at = chain.findIndex(({ hash }) => hash === from); ;) {
     const [before, next, afterNext] = at < 0 ? [] : chain.slice(at, at + 3);
     if (before === undefined || next === undefined) return links;
@@ -120,8 +123,8 @@ export function linksFrom(ledger: Ledger, from: string): readonly Link[] {
 export function provenLink(
   ledger: Ledger,
   before: Constitution,
-  change: Omit<Link, "proof">,
-): Link | undefined {
+  change: Omit<SuccessionLink, "proof">,
+): SuccessionLink | undefined {
   const copied = copiedBy(ledger, idsOf(ledger.state.constitution.members));
   const eventsOf = (session: string): readonly SignedEvent[] => [
     ...(session === ledger.account
@@ -133,7 +136,7 @@ export function provenLink(
   return proof.length > 0 ? { ...change, proof } : undefined;
 }
 
-function isProven(before: Constitution, link: Link): boolean {
+function isProven(before: Constitution, link: SuccessionLink): boolean {
   const { admitted, result, proof } = link;
   const eventsOf = (session: string): readonly SignedEvent[] =>
     proof.filter((event) => event.session === session);
@@ -151,7 +154,7 @@ function proofAmong(
   eventsOf: EventsOf,
   account: string,
   before: Constitution,
-  { admitted, result }: Omit<Link, "proof">,
+  { admitted, result }: Omit<SuccessionLink, "proof">,
 ): readonly SignedEvent[] {
   if (admitted !== undefined) return recoveryProof(eventsOf, before, result);
   const all = eventsOf(account).filter((vote) => {

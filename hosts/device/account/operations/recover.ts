@@ -35,7 +35,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
 import { recoveryCooldown, missingRecoveryPolicyHint } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
-import type { Attempt } from "../recovery-log.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
 import { enterCooldown, joinedAt, kitSleepsSince, noteJoin } from "../recovery/cooldown.ts";
 import { isVetoed, remainingGuardians } from "../recovery/progress.ts";
@@ -83,7 +83,7 @@ export class Recoveries {
    * Returns true if the account or its key has changed since the recovery attempt began, so that
    * the attempt must not proceed.
    */
-  #isSuperseded(attempt: Attempt): boolean {
+  #isSuperseded(attempt: RecoveryAttempt): boolean {
     const { ledger, recoveries, packages } = this.#context;
     if (packages.hasNewerPackage(attempt.params.packageHash) || recoveries.hasRival(attempt))
       return true;
@@ -121,7 +121,7 @@ export class Recoveries {
    * succeed (vetoed, refused or superseded), instead of waiting for it to expire.
    * @returns a signal that fires when this device's run has ended
    */
-  supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
+  supervise(run: SessionRun<unknown>, attempt: RecoveryAttempt): AbortSignal {
     const { reconciler, ledger, device, recoveries, time } = this.#context;
     const ended = new AbortController();
     const unsubscribes = [attempt.id, ledger.account, ...SUPERSEDING_SESSIONS].map((session) =>
@@ -271,7 +271,7 @@ export class Recoveries {
    */
   async #joinWithKit(
     invitation: RecoveryInvitation,
-    attempt: Attempt,
+    attempt: RecoveryAttempt,
     given: RecoveryDevice,
   ): Promise<void> {
     const { agent, reconciler, time, onError } = this.#context;
@@ -301,7 +301,7 @@ export class Recoveries {
   async #vetoUnlessWanted(
     run: SessionRun<unknown>,
     invitation: RecoveryInvitation,
-    attempt: Attempt,
+    attempt: RecoveryAttempt,
   ): Promise<void> {
     const { device } = this.#context;
     const isSurvivor =
@@ -322,7 +322,7 @@ export class Recoveries {
    */
   #ask(
     { session, roles }: RecoveryInvitation,
-    attempt: Attempt,
+    attempt: RecoveryAttempt,
     isSurvivor: boolean,
   ): Promise<boolean | undefined> {
     const { ledger, signal, recoveries, time } = this.#context;
@@ -346,7 +346,7 @@ export class Recoveries {
    * guardian should join the session. It declines if the user refuses or the guardian supports
    * another attempt.
    */
-  async #admit(invitation: RecoveryInvitation, attempt: Attempt): Promise<boolean> {
+  async #admit(invitation: RecoveryInvitation, attempt: RecoveryAttempt): Promise<boolean> {
     const { agent, ledger, onRoster, reconciler, recoveries, signal, time } = this.#context;
     const { params } = attempt;
     // The confirmation code depends on the constitution that the attempt starts from, so catch up

@@ -19,7 +19,7 @@ import { CATCH_UP, WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
 import { requireCurrent } from "../outdated.ts";
-import type { Attempt } from "../recovery-log.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
 import { beforeAdmission } from "../recovery/admission.ts";
 import { enterCooldown } from "../recovery/cooldown.ts";
 import { awaitedIn, remainingGuardians } from "../recovery/progress.ts";
@@ -101,7 +101,7 @@ export class Sponsor {
   async #start({
     signal,
     ...recovery
-  }: NewRecovery): Promise<readonly [SessionRun<unknown>, Attempt]> {
+  }: NewRecovery): Promise<readonly [SessionRun<unknown>, RecoveryAttempt]> {
     const { ledger, agent, device, time } = this.#context;
     await this.requireCurrent(recovery.remove, signal);
     const share = await this.#shareToRecover();
@@ -123,7 +123,7 @@ export class Sponsor {
       ...present({ signal }),
     });
     id = run.session.id;
-    const attempt: Attempt = {
+    const attempt: RecoveryAttempt = {
       ...run.session,
       params: plan.params,
       leader: device.id,
@@ -200,7 +200,7 @@ export class Sponsor {
       await this.#recoveries.outcomes.follow(attempt);
   }
 
-  #expiredError(attempt: Attempt): ProtocolError {
+  #expiredError(attempt: RecoveryAttempt): ProtocolError {
     const missing = awaitedIn(this.#context, attempt).filter((id) => id !== attempt.leader);
     return new ProtocolError({
       code: "Timeout",

@@ -12,7 +12,7 @@ import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { fits, integer, oneOf, record, text } from "../../../../runtime/schema.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Attempt } from "../recovery-log.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 
 /** The step of the recovery protocol in which each guardian approves. */
@@ -50,7 +50,7 @@ export async function saveJoinTime({ erasable }: Device, time: TimeSource): Prom
  * Publishes when this new device joined, unless version 0.4 or earlier made the join. Withdraws a
  * date in the future: the clock has been set back since, so it cannot measure this cooldown.
  */
-export async function noteJoin(context: KeyContext, attempt: Attempt): Promise<void> {
+export async function noteJoin(context: KeyContext, attempt: RecoveryAttempt): Promise<void> {
   const { ledger, device, time, signal } = context;
   const file = (await device.erasable.load(JOIN_FILE)) ?? new Uint8Array();
   const reading = readCbor(file, { maxBytes: file.length, maxDepth: 2 });
@@ -68,7 +68,7 @@ export async function noteJoin(context: KeyContext, attempt: Attempt): Promise<v
  * from the ledger lets the cooldown run while this device is closed. If a fast clock has dated them
  * in the future, it first records the present, from which the role counts instead.
  */
-export function enterCooldown(context: KeyContext, attempt: Attempt): number | undefined {
+export function enterCooldown(context: KeyContext, attempt: RecoveryAttempt): number | undefined {
   const { ledger, device, time } = context;
   const isAhead = (approvedAt(context, attempt) ?? 0) > time.epoch();
   if (isAhead && seenAt(ledger, attempt, device.id, "approvals") === undefined)
@@ -78,14 +78,14 @@ export function enterCooldown(context: KeyContext, attempt: Attempt): number | u
 }
 
 /** Like `enterCooldown`, for a kit's attempt. The protocol needs a cooldown, so a kit without one dates it back. */
-export function kitSleepsSince(context: KeyContext, attempt: Attempt): number | undefined {
+export function kitSleepsSince(context: KeyContext, attempt: RecoveryAttempt): number | undefined {
   return cooldownOfKit(attempt.leader) > 0
     ? enterCooldown(context, attempt)
     : context.time.epoch() - attempt.params.cooldown;
 }
 
 /** Returns the latest epoch from which this device or a new one counts the cooldown. */
-export function cooldownStart(context: KeyContext, attempt: Attempt): number | undefined {
+export function cooldownStart(context: KeyContext, attempt: RecoveryAttempt): number | undefined {
   const approved = approvedAt(context, attempt);
   const joined = membersOf(attempt.participants, "seeker").flatMap(
     (id) => joinedAt(context.ledger, attempt, id) ?? [],
@@ -94,7 +94,7 @@ export function cooldownStart(context: KeyContext, attempt: Attempt): number | u
 }
 
 /** Returns when a new device joined, by its own clock, unless that clock is known to have been fast. */
-export function joinedAt(ledger: Ledger, attempt: Attempt, id: string): number | undefined {
+export function joinedAt(ledger: Ledger, attempt: RecoveryAttempt, id: string): number | undefined {
   if (seenAt(ledger, attempt, id, "join") !== undefined) return undefined;
   return joins
     .read(ledger)
@@ -105,7 +105,7 @@ export function joinedAt(ledger: Ledger, attempt: Attempt, id: string): number |
  * Returns the epoch of the approval that reached the threshold. On a guardian it never precedes
  * that guardian's own approval, or another guardian could backdate its approval.
  */
-function approvedAt({ ledger, device }: KeyContext, attempt: Attempt): number | undefined {
+function approvedAt({ ledger, device }: KeyContext, attempt: RecoveryAttempt): number | undefined {
   const approvals = approvalsOf(ledger, attempt);
   const decisive = approvals[attempt.params.threshold - 1];
   const own = approvals.find(({ author }) => author === device.id);
@@ -114,7 +114,10 @@ function approvedAt({ ledger, device }: KeyContext, attempt: Attempt): number | 
 }
 
 /** Returns one approval event for each guardian that has approved, oldest first. */
-function approvalsOf(ledger: Ledger, { id, participants }: Attempt): readonly SignedEvent[] {
+function approvalsOf(
+  ledger: Ledger,
+  { id, participants }: RecoveryAttempt,
+): readonly SignedEvent[] {
   return membersOf(participants, "guardian")
     .filter((guardian) => hasApproved(ledger, id, guardian))
     .flatMap(
@@ -125,7 +128,7 @@ function approvalsOf(ledger: Ledger, { id, participants }: Attempt): readonly Si
 
 function seenAt(
   ledger: Ledger,
-  { id }: Attempt,
+  { id }: RecoveryAttempt,
   device: string,
   saw: Sighting["saw"],
 ): number | undefined {

@@ -9,7 +9,7 @@ import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { askWhileWanted } from "../asking.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
-import type { Attempt } from "../recovery-log.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 import { abortedBy } from "../session-log.ts";
 import { kitVerdicts } from "../kit-records/notes.ts";
@@ -30,7 +30,7 @@ export class KitCooldowns {
     });
   }
 
-  #undecided(): readonly Attempt[] {
+  #undecided(): readonly RecoveryAttempt[] {
     const { recoveries, time } = this.#context;
     return recoveries.sessions
       .all()
@@ -41,7 +41,7 @@ export class KitCooldowns {
       );
   }
 
-  #due(attempt: Attempt): readonly DueWork[] {
+  #due(attempt: RecoveryAttempt): readonly DueWork[] {
     const { recoveries, device, time } = this.#context;
     const subject = `cooldown of ${attempt.id}`;
     const write = (verdict: KitVerdict["verdict"]): DueWork => ({
@@ -64,7 +64,7 @@ export class KitCooldowns {
     ];
   }
 
-  async #ask(attempt: Attempt): Promise<void> {
+  async #ask(attempt: RecoveryAttempt): Promise<void> {
     const context = this.#context;
     const { ledger, signal, recoveries, onError } = context;
     const isLate = (): boolean => !recoveries.awaitsVerdict(attempt);
@@ -76,11 +76,11 @@ export class KitCooldowns {
     if (!isWanted) onError(refusedError(attempt));
   }
 
-  #endOf(attempt: Attempt): number {
+  #endOf(attempt: RecoveryAttempt): number {
     return (this.#epochOf(attempt, "seen") ?? Infinity) + cooldownOfKit(attempt.leader);
   }
 
-  #isVetoed(attempt: Attempt): boolean {
+  #isVetoed(attempt: RecoveryAttempt): boolean {
     const { ledger, device } = this.#context;
     return (
       abortedBy(ledger, attempt, "owner").length > 0 ||
@@ -91,7 +91,7 @@ export class KitCooldowns {
   }
 
   #epochOf(
-    { id }: Attempt,
+    { id }: RecoveryAttempt,
     verdict: KitVerdict["verdict"],
     member: string = this.#context.device.id,
   ): number | undefined {
@@ -103,12 +103,12 @@ export class KitCooldowns {
       )?.epoch;
   }
 
-  #write({ id: session }: Attempt, verdict: KitVerdict["verdict"]): void {
+  #write({ id: session }: RecoveryAttempt, verdict: KitVerdict["verdict"]): void {
     kitVerdicts.write(this.#context, { session, verdict });
   }
 }
 
-function refusedError({ leader, params }: Attempt): ProtocolError {
+function refusedError({ leader, params }: RecoveryAttempt): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     reason: "Vetoed",

@@ -30,7 +30,7 @@ import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import { membershipOf } from "../standing.ts";
 import { keepSealedShares } from "../kit-records/sealed-shares.ts";
 import { rosterAfter } from "../recovery-log.ts";
-import type { Attempt } from "../recovery-log.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 
 /** Epochs to let a committed session write its end records before the roster changes. */
@@ -93,7 +93,7 @@ export class RecoveryOutcomes {
    * Returns true if this guardian's roster still holds the new devices that it admitted for a
    * different attempt.
    */
-  async isAdmittedForOther({ id }: Attempt): Promise<boolean> {
+  async isAdmittedForOther({ id }: RecoveryAttempt): Promise<boolean> {
     const { recoveries, device } = this.#context;
     for (const other of recoveries.sessions.all()) {
       if (other.id === id || this.#baseIfJustAdmitted(other) === undefined) continue;
@@ -106,7 +106,7 @@ export class RecoveryOutcomes {
    * Adopts, rolls back or reports a recovery attempt now if that is due, without waiting for the
    * reconciler.
    */
-  async follow(attempt: Attempt): Promise<void> {
+  async follow(attempt: RecoveryAttempt): Promise<void> {
     await (
       await this.#nextStep(attempt)
     )?.();
@@ -119,7 +119,7 @@ export class RecoveryOutcomes {
    */
   hasUnadopted(): boolean {
     const { recoveries, device } = this.#context;
-    const canAdoptOrReport = (attempt: Attempt): boolean =>
+    const canAdoptOrReport = (attempt: RecoveryAttempt): boolean =>
       this.#baseIfJustAdmitted(attempt) !== undefined ||
       ((recoveries.isAuthentic(attempt) || recoveries.awaitsVerdict(attempt)) &&
         (recoveries.request(attempt).remove.includes(device.id) ||
@@ -158,7 +158,9 @@ export class RecoveryOutcomes {
    * Returns the due background work: the step, if any, that `stepOf` gives for each recovery
    * attempt.
    */
-  async #due(stepOf: (attempt: Attempt) => Promise<DueWork["run"]>): Promise<readonly DueWork[]> {
+  async #due(
+    stepOf: (attempt: RecoveryAttempt) => Promise<DueWork["run"]>,
+  ): Promise<readonly DueWork[]> {
     const work: DueWork[] = [];
     for (const attempt of this.#context.recoveries.sessions.all()) {
       const run = await stepOf(attempt);
@@ -174,7 +176,7 @@ export class RecoveryOutcomes {
    * Any other first needs proof that enough guardians dealt, and then reports that it was removed
    * or has diverged, or else adopts: a guardian directly, a device after asking its user.
    */
-  async #nextStep(attempt: Attempt): Promise<DueWork["run"]> {
+  async #nextStep(attempt: RecoveryAttempt): Promise<DueWork["run"]> {
     const { recoveries, device, ledger } = this.#context;
     if (this.#hasFinalOutcome(attempt)) return undefined;
     if (!recoveries.isCommitted(attempt)) return this.#dueRollback(attempt);
@@ -219,7 +221,7 @@ export class RecoveryOutcomes {
    * Returns the constitution that the attempt started from, if admitting the attempt's new devices
    * is this device's latest change.
    */
-  #baseIfJustAdmitted(attempt: Attempt): Constitution | undefined {
+  #baseIfJustAdmitted(attempt: RecoveryAttempt): Constitution | undefined {
     const base = this.#context.recoveries.baseOf(attempt);
     return base?.hash === this.#context.ledger.state.constitution.previous ? base : undefined;
   }
@@ -228,7 +230,7 @@ export class RecoveryOutcomes {
    * Returns true if this device dealt, received or finalized shares in the recovery attempt, and so
    * has verified the key package itself.
    */
-  #hasTakenPart(attempt: Attempt): boolean {
+  #hasTakenPart(attempt: RecoveryAttempt): boolean {
     const { ledger, recoveries, device } = this.#context;
     return recoveries
       .resharingsOf(attempt)
@@ -241,7 +243,7 @@ export class RecoveryOutcomes {
    * endorsements. An attempt by version 0.1, recognised by having no expiry, has no endorsements,
    * so this device assumes its own constitution, without the admitted devices.
    */
-  #knownBase(attempt: Attempt): Constitution | undefined {
+  #knownBase(attempt: RecoveryAttempt): Constitution | undefined {
     const assumed = this.#baseIfJustAdmitted(attempt) ?? this.#context.ledger.state.constitution;
     return this.#endorsedBase(attempt) ?? (attempt.expires === undefined ? assumed : undefined);
   }
@@ -250,7 +252,7 @@ export class RecoveryOutcomes {
    * Returns the newest known constitution that the recovery's sponsor (the guardian that started
    * it) or a dealing guardian has endorsed as its base.
    */
-  #endorsedBase(attempt: Attempt): Constitution | undefined {
+  #endorsedBase(attempt: RecoveryAttempt): Constitution | undefined {
     const { ledger, recoveries } = this.#context;
     const witnesses = new Set([attempt.leader, ...recoveries.dealersOf(attempt)]);
     return endorsements
@@ -264,7 +266,7 @@ export class RecoveryOutcomes {
    * Asks the user to confirm the recovery, and adopts it unless the membership has changed while
    * the user decided.
    */
-  async #askUserThenAdopt(attempt: Attempt, base: Constitution): Promise<void> {
+  async #askUserThenAdopt(attempt: RecoveryAttempt, base: Constitution): Promise<void> {
     const { recoveries, signal, ledger } = this.#context;
     const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
       signal,
@@ -277,7 +279,7 @@ export class RecoveryOutcomes {
    * Hands the recovered membership to `onRoster`, after writing this guardian's endorsement of the
    * recovery if it is missing, and letting the session finish.
    */
-  async #adopt(attempt: Attempt, base: Constitution): Promise<void> {
+  async #adopt(attempt: RecoveryAttempt, base: Constitution): Promise<void> {
     const { ledger, reconciler, time } = this.#context;
     await (
       await this.#dueEndorsement(attempt)
@@ -297,7 +299,7 @@ export class RecoveryOutcomes {
    * Returns true if the recovery attempt's outcome is final on this member. A rollback is not
    * final, since the guardian may still learn of a commit.
    */
-  #hasFinalOutcome({ id }: Attempt): boolean {
+  #hasFinalOutcome({ id }: RecoveryAttempt): boolean {
     return (this.#outcomes.get(id) ?? "rolledBack") !== "rolledBack";
   }
 
@@ -305,14 +307,18 @@ export class RecoveryOutcomes {
    * Records a recovery attempt's outcome and passes the resulting membership to `onRoster`, at most
    * once for each outcome.
    */
-  #changeRoster(attempt: Attempt, outcome: "adopted" | "rolledBack", roster: AccountRoster): void {
+  #changeRoster(
+    attempt: RecoveryAttempt,
+    outcome: "adopted" | "rolledBack",
+    roster: AccountRoster,
+  ): void {
     const isDone = this.#hasFinalOutcome(attempt) || this.#outcomes.get(attempt.id) === outcome;
     if (isDone || this.#context.signal.aborted) return;
     this.#outcomes.set(attempt.id, outcome);
     this.#context.onRoster?.(roster);
   }
 
-  #reportNotAdopted(attempt: Attempt, outcome: keyof typeof NOT_ADOPTED): void {
+  #reportNotAdopted(attempt: RecoveryAttempt, outcome: keyof typeof NOT_ADOPTED): void {
     const { recoveries, onError, device } = this.#context;
     const [consequence, remedy] = NOT_ADOPTED[outcome];
     this.#outcomes.set(attempt.id, outcome);
@@ -337,7 +343,7 @@ export class RecoveryOutcomes {
    * Returns the work of undoing this guardian's admission of the new devices, if the recovery
    * attempt that it admitted them for has failed.
    */
-  async #dueRollback(attempt: Attempt): Promise<DueWork["run"]> {
+  async #dueRollback(attempt: RecoveryAttempt): Promise<DueWork["run"]> {
     const { recoveries, ledger, device, time } = this.#context;
     const mark = `admitted-${attempt.id}`;
     const roles = rolesPlayedBy(attempt.participants, device.id);
@@ -362,7 +368,7 @@ export class RecoveryOutcomes {
    * Writes this guardian's signed endorsement of the recovery. Call it before dealing, since the
    * guardian may close right after that step and stay offline for a long time.
    */
-  async endorse(attempt: Attempt): Promise<void> {
+  async endorse(attempt: RecoveryAttempt): Promise<void> {
     const write = await this.#missingEndorsement(attempt);
     await write?.();
   }
@@ -372,7 +378,7 @@ export class RecoveryOutcomes {
    * after the fact. This is for a guardian that started the recovery but has not reshared, or that
    * reshared in a stored session without one.
    */
-  async #dueEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
+  async #dueEndorsement(attempt: RecoveryAttempt): Promise<DueWork["run"]> {
     return this.#hasTakenPart(attempt) ? this.#missingEndorsement(attempt) : undefined;
   }
 
@@ -380,7 +386,7 @@ export class RecoveryOutcomes {
    * Returns the work of writing this guardian's endorsement of a recovery, or `undefined` if it has
    * written one, or lacks its share or the constitution that the recovery started from.
    */
-  async #missingEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
+  async #missingEndorsement(attempt: RecoveryAttempt): Promise<DueWork["run"]> {
     const { recoveries, ledger, device, shares } = this.#context;
     const isEndorsed = (): boolean =>
       endorsements
@@ -403,7 +409,7 @@ export class RecoveryOutcomes {
     };
   }
 
-  #isRunningHere({ id }: Attempt): boolean {
+  #isRunningHere({ id }: RecoveryAttempt): boolean {
     return this.#context.agent.playing.some(({ session }) => session.id === id);
   }
 }

@@ -7,11 +7,11 @@ import { membersOf } from "../../../../runtime/event/session.ts";
 import type { Ledger } from "../../../../runtime/index.ts";
 import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Attempt } from "../recovery-log.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { cooldownStart } from "./cooldown.ts";
 
-export function cooldownEnd(context: KeyContext, attempt: Attempt): number | undefined {
+export function cooldownEnd(context: KeyContext, attempt: RecoveryAttempt): number | undefined {
   const start = cooldownStart(context, attempt);
   return start === undefined ? undefined : start + attempt.params.cooldown;
 }
@@ -22,7 +22,7 @@ export function cooldownEnd(context: KeyContext, attempt: Attempt): number | und
  * new devices (`seekers`) join, guardians deal their shares, the leader fixes which dealers count,
  * the new devices acknowledge, and the leader finishes.
  */
-export function awaitedIn(context: KeyContext, attempt: Attempt): readonly string[] {
+export function awaitedIn(context: KeyContext, attempt: RecoveryAttempt): readonly string[] {
   const { ledger, recoveries, time } = context;
   const { leader, params, participants } = attempt;
   const guardians = remainingGuardians(context, attempt);
@@ -63,7 +63,7 @@ export function awaitedIn(context: KeyContext, attempt: Attempt): readonly strin
 
 export function refusalsOf(
   ledger: Ledger,
-  attempt: Attempt,
+  attempt: RecoveryAttempt,
 ): readonly { readonly guardian: string; readonly why: string }[] {
   return abortedBy(ledger, attempt, "guardian").map((guardian) => {
     const [reason = ""] = abortReasons(
@@ -81,7 +81,7 @@ export function refusalsOf(
  */
 export function remainingGuardians(
   { ledger, time }: KeyContext,
-  attempt: Attempt,
+  attempt: RecoveryAttempt,
 ): readonly string[] {
   const left =
     time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
@@ -94,7 +94,7 @@ export function remainingGuardians(
  * cooldown, but only after those approvals. The attempt must therefore not be cancelled before
  * them.
  */
-export function isVetoed(ledger: Ledger, attempt: Attempt): boolean {
+export function isVetoed(ledger: Ledger, attempt: RecoveryAttempt): boolean {
   const { vetoes, threshold } = attempt.params;
   return (
     abortedBy(ledger, attempt, "owner").length >= vetoes &&

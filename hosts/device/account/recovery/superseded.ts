@@ -11,7 +11,7 @@ import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Constitution, Ledger } from "../../../../runtime/index.ts";
 import { lossProof, lossReports, lossSignatures } from "../../../../runtime/membership/loss.ts";
 import { idsOf } from "../sharing.ts";
-import type { Attempt } from "../recovery-log.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
 
 /**
  * Returns true if the devices have changed `base`, the constitution that the recovery started from:
@@ -20,7 +20,11 @@ import type { Attempt } from "../recovery-log.ts";
  * new power to block a recovery, since a quorum can veto anyway and a report counts only with a
  * survivor's signature.
  */
-export function isSuperseded(ledger: Ledger, { params }: Attempt, base: Constitution): boolean {
+export function isSuperseded(
+  ledger: Ledger,
+  { params }: RecoveryAttempt,
+  base: Constitution,
+): boolean {
   const survivors = idsOf(base.voters).filter((id) =>
     params.remove.every(({ device }) => device !== id),
   );
