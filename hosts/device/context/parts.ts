@@ -252,7 +252,10 @@ function loadStorage(
   // Switch relays, without copying documents. An account's first relay gets a new channel key.
   if (url !== undefined && url !== place?.url) {
     if (place !== undefined) addSwitch(parts, place.url, options.time.epoch());
-    save({ place: { ...(place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } }, false);
+    save(
+      { place: { ...(place ?? { channelKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } },
+      false,
+    );
   }
   return { ...parts, secrets, lastRestore, setPassphrase, isWhole, saved, save };
 }

@@ -60,7 +60,7 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
           const place =
             url === undefined
               ? undefined
-              : { url, roomKey: device.random(CHANNEL_KEY_BYTES), left: 0 };
+              : { url, channelKey: device.random(CHANNEL_KEY_BYTES), left: 0 };
           attempt.succeed(id, { roster, place });
           stampFolder(home, disk.files);
         });

@@ -14,8 +14,8 @@ import { KeyStore } from "../disk/key-store.ts";
 import type { KeyStoreOptions } from "../disk/key-store.ts";
 import { withStorageErrors } from "../disk/storage.ts";
 import { passphraseSalt } from "../disk/vault-key.ts";
-import { channelSecretFields } from "../transport/place.ts";
-import type { AccountPlace } from "../network/relay.ts";
+import { encodedSecretFields, fromEncoded, toEncoded } from "../transport/place.ts";
+import type { AccountPlace, Encoded } from "../transport/place.ts";
 import { stretch } from "./passphrase.ts";
 import type { StretchOptions } from "./passphrase.ts";
 import { platformOf } from "./platform.ts";
@@ -43,20 +43,21 @@ export interface AccountRecord {
   readonly place?: AccountPlace | undefined;
 }
 
-interface StoredAccount extends Pick<AccountRecord, "place"> {
+interface StoredAccount {
   /**
    * The record's format. Absent in format 1.
    */
   readonly version?: number | undefined;
   readonly id: string;
   readonly roster: Uint8Array;
+  readonly place?: Encoded<AccountPlace> | undefined;
 }
 
 const stored = record<StoredAccount>({
   version: optional(integer()),
   id: text(),
   roster: bytes(),
-  place: optional(record<AccountPlace>({ url: text(), ...channelSecretFields })),
+  place: optional(record<Encoded<AccountPlace>>({ url: text(), ...encodedSecretFields })),
 });
 const NAME = "account";
 
@@ -66,7 +67,10 @@ const NAME = "account";
  */
 export function saveAccount(store: KeyStore, id: string, { roster, place }: AccountRecord): void {
   const account = { version: FORMAT, id, roster: encodeRoster(roster) };
-  store.save(NAME, place === undefined ? account : { ...account, place: present({ ...place }) });
+  store.save(
+    NAME,
+    place === undefined ? account : { ...account, place: present(toEncoded(place)) },
+  );
 }
 
 export function readAccount(
@@ -85,7 +89,7 @@ export function readAccount(
   refuseNewer(`the account in ${folder}`, kept);
   if (fits(stored, kept)) {
     const { id, roster, place } = kept;
-    return { id, roster: readRoster(roster), place };
+    return { id, roster: readRoster(roster), place: place && fromEncoded(place) };
   }
   throw new ProtocolError({
     code: "Storage",

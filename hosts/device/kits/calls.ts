@@ -218,7 +218,7 @@ async function opensAll(open: OpenDevice, view: KitView): Promise<boolean> {
   // A recovery's new device is no member for the kit until that recovery commits.
   const { hash, keys } = (beforeAdmission(open.ledger) ?? open.ledger.state).constitution;
   if (view.ledger.state.constitution.hash !== hash) return false;
-  if (!equalBytes(view.place.roomKey, requireRelay(open).place().roomKey)) return false;
+  if (!equalBytes(view.place.channelKey, requireRelay(open).place().channelKey)) return false;
   for (const key of keys) if ((await openKey(view, key)) === undefined) return false;
   const opened = idsOf(await openDataKeys(view));
   const announced = readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter);

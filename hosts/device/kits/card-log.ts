@@ -14,20 +14,21 @@ import type { Kit, KitCard } from "../account/kit-records/notes.ts";
 import type { KitSecrets } from "../account/kits/secrets.ts";
 import { eventsIn } from "../account/kits/succession.ts";
 import { sealTo, unsealWith } from "../account/secrets/recipients.ts";
-import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
+import { CHANNEL_KEY_BYTES, encodedKeyField, fromEncoded, toEncoded } from "../transport/place.ts";
+import type { Encoded } from "../transport/place.ts";
 
 export const CARD_LOG = "card";
 
 export interface ChannelKeys {
-  readonly roomKey: Uint8Array;
+  readonly channelKey: Uint8Array;
   readonly boardKey: Uint8Array;
 }
 
 const SUBJECT = "channel keys";
 const LIMITS = { maxBytes: 4096, maxDepth: 1 };
 const envelope = record({ version: oneOf(2), sealed: bytes() });
-const channelKeys = record<ChannelKeys>({
-  roomKey: bytes(CHANNEL_KEY_BYTES),
+const channelKeys = record<Encoded<ChannelKeys>>({
+  ...encodedKeyField,
   boardKey: bytes(CHANNEL_KEY_BYTES),
 });
 
@@ -39,11 +40,11 @@ export function boardHash(boardKey: Uint8Array): Uint8Array {
 export async function sealChannelKeys(
   ledger: Ledger,
   { card }: Kit,
-  { roomKey, boardKey }: ChannelKeys,
+  { channelKey, boardKey }: ChannelKeys,
 ): Promise<Uint8Array> {
   const { sealingKey } = card.payload;
-  const device = { random: deriveEntropy(roomKey, "aura/kit/channel/v1", sealingKey, boardKey) };
-  const plaintext = encode({ roomKey, boardKey });
+  const device = { random: deriveEntropy(channelKey, "aura/kit/channel/v1", sealingKey, boardKey) };
+  const plaintext = encode(toEncoded({ channelKey, boardKey }));
   const sealed = await sealTo({ ledger, device }, sealingKey, SUBJECT, plaintext);
   return encode({ version: 2, sealed });
 }
@@ -71,7 +72,8 @@ export async function openChannelKeys(
     const opened = await unsealWith(sealing, account, SUBJECT, outer.value.sealed);
     const inner = opened && readCbor(opened, LIMITS);
     if (inner?.ok !== true || !fits(channelKeys, inner.value)) continue;
-    if (equalBytes(boardHash(inner.value.boardKey), payload.board)) all.push(inner.value);
+    if (equalBytes(boardHash(inner.value.boardKey), payload.board))
+      all.push(fromEncoded(inner.value));
   }
   return all;
 }

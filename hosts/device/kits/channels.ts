@@ -65,7 +65,7 @@ function judge(
 ): readonly Announcement[] {
   const reader = { ledger, logId: logIdOf(boardKey, NOTICES_LOG) };
   const everVoters = votersSince(ledger, 0);
-  const byCommitment = new Map(keys.map((key) => [commitmentTo(key.roomKey), key]));
+  const byCommitment = new Map(keys.map((key) => [commitmentTo(key.channelKey), key]));
   const verdictOn = (notice: ChannelNotice): Announcement["verdict"] => {
     const author = everVoters.find(({ id }) => id === notice.from);
     if (author === undefined || !isSignedWith(author.signingKey, notice, reader)) return "forged";
@@ -90,12 +90,12 @@ function firstSecretIn(
   keys: readonly ChannelKeys[],
   boardKey: Uint8Array,
 ): readonly ChannelSecret[] {
-  const first = keys.find(({ roomKey }) => equalBytes(firstBoardKey(roomKey), boardKey));
-  return first === undefined ? [] : [{ roomKey: first.roomKey, left: 0 }];
+  const first = keys.find(({ channelKey }) => equalBytes(firstBoardKey(channelKey), boardKey));
+  return first === undefined ? [] : [{ channelKey: first.channelKey, left: 0 }];
 }
 
 function latestKeys(secrets: readonly ChannelSecret[]): readonly Uint8Array[] {
-  return [...new Set(secrets.map(({ roomKey }) => roomKey))].slice(0, MAX_READ);
+  return [...new Set(secrets.map(({ channelKey }) => channelKey))].slice(0, MAX_READ);
 }
 
 /** Returns the devices that have had a vote since `left` members had been removed. */

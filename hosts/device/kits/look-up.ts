@@ -37,7 +37,7 @@ export interface KitView extends KitFindings, Pick<Channels, "ahead" | "shutOutB
   /** The links that the succession at the relay has after the kit's anchor. */
   readonly path: readonly SuccessionLink[];
   /** Every channel key that is sealed to the kit, whoever chose it. */
-  readonly roomKeys: readonly Uint8Array[];
+  readonly channelKeys: readonly Uint8Array[];
   /** Appends the links that lead to the ledger's constitution, and then this one. Returns the new `path`. */
   readonly extend: (link: SuccessionLink) => Promise<readonly SuccessionLink[]>;
   /** Reads the events in the account's mailbox, without admitting them. */
@@ -96,8 +96,8 @@ async function departureOf(
   { ledger, place }: KitView,
   visit: RelayVisit,
 ): Promise<Move | undefined> {
-  const moves = new MoveList(ledger, logIdOf(place.roomKey, MOVES_LOG));
-  moves.add(await visit.read(place.roomKey, MOVES_LOG));
+  const moves = new MoveList(ledger, logIdOf(place.channelKey, MOVES_LOG));
+  moves.add(await visit.read(place.channelKey, MOVES_LOG));
   return moves.departure(place.url);
 }
 
@@ -129,10 +129,10 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   for (;;) {
     if (ledger.state.member(card.author) === undefined) throw revoked(card.author);
     const { valid, readable, ...unverified } = channelsOf(ledger, notices, keys, boardKey);
-    const unread = readable.filter((roomKey) => !read.has(roomKey));
-    for (const roomKey of unread) {
-      const records = await visit.readEvents(roomKey, RECORDS_LOG);
-      read.set(roomKey, records);
+    const unread = readable.filter((channelKey) => !read.has(channelKey));
+    for (const channelKey of unread) {
+      const records = await visit.readEvents(channelKey, RECORDS_LOG);
+      read.set(channelKey, records);
       receive(records);
     }
     if (followRecovery(ledger) || unread.length > 0) continue;
@@ -142,8 +142,8 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
     if (channel === undefined || !events.has(card.hash))
       throw unknownKit(visit, "has lost part of this kit's account");
     // Until the set is under a later key, only the lost devices may have wrapped the data keys.
-    const filled = valid.find(({ roomKey }) =>
-      (read.get(roomKey) ?? []).some(({ hash }) => hash === card.hash),
+    const filled = valid.find(({ channelKey }) =>
+      (read.get(channelKey) ?? []).some(({ hash }) => hash === card.hash),
     );
     const tip = path.at(-1)?.result ?? start.constitution;
     return {
@@ -154,14 +154,14 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
       devices: votersSince(ledger, (filled ?? channel).left),
       path,
       place: { url: visit.url, ...channel },
-      roomKeys: keys.map(({ roomKey }) => roomKey),
+      channelKeys: keys.map(({ channelKey }) => channelKey),
       ...unverified,
       extend: async (link) => {
         for (const one of [...linksFrom(ledger, tip.hash), link])
           await visit.append(boardKey, SUCCESSION_LOG, encodeLink(one));
         return follow(start.constitution, await readLinks(visit, boardKey));
       },
-      readMailbox: () => visit.readEvents(channel.roomKey, "events"),
+      readMailbox: () => visit.readEvents(channel.channelKey, "events"),
     };
   }
 }

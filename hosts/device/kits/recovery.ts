@@ -218,7 +218,7 @@ class KitRecovery {
       events.map(({ bytes }) => bytes),
       [],
     );
-    relay?.accountChannel.offerKeys(view.roomKeys);
+    relay?.accountChannel.offerKeys(view.channelKeys);
     if (own === undefined || this.isOver()) return;
     await this.#takeKeys(view, idsOf(own.result.members));
     await open.storage.disk.settle();

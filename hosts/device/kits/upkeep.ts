@@ -202,7 +202,7 @@ export class KitUpkeep {
   /** Skips the usual wait for other authors after a key rotation, since a kit reads the new set at once. */
   #fillRecoverySet(relay: RelayConnection): void {
     const { storedSets, mayBeSuperseded } = relay.accountChannel;
-    const key = toHex(relay.place().roomKey);
+    const key = toHex(relay.place().channelKey);
     if (key === this.#filledUnder || !storedSets.isCurrent || mayBeSuperseded) return;
     this.#filledUnder = key;
     storedSets.flush();
@@ -275,7 +275,7 @@ export class KitUpkeep {
 
   async #sealKeys(kit: Kit, relay: RelayConnection): Promise<void> {
     const name = channelDigest(kit, relay);
-    const keys = { roomKey: relay.place().roomKey, boardKey: relay.accountChannel.board.key };
+    const keys = { channelKey: relay.place().channelKey, boardKey: relay.accountChannel.board.key };
     this.#sealedKeys.set(name, await sealChannelKeys(this.#open.ledger, kit, keys));
     this.#open.notify();
   }
@@ -307,6 +307,6 @@ export class KitUpkeep {
 }
 
 function channelDigest({ id }: Kit, relay: RelayConnection): string {
-  const { url, roomKey } = relay.place();
-  return toHex(labelled("aura/kit/channel/v1", id, url, roomKey));
+  const { url, channelKey } = relay.place();
+  return toHex(labelled("aura/kit/channel/v1", id, url, channelKey));
 }

@@ -3,19 +3,19 @@ import { base64urlnopad } from "@scure/base";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
-import { bytes, fits, record, text } from "../../../runtime/schema.ts";
+import { fits, record, text } from "../../../runtime/schema.ts";
 import { WRAPPING, bytesOfCode, codesIn, readWords } from "../transport/pasted.ts";
-import { MAX_URL_LENGTH, CHANNEL_KEY_BYTES } from "../transport/place.ts";
-import type { RelayPlace } from "../transport/place.ts";
+import { MAX_URL_LENGTH, encodedKeyField, fromEncoded, toEncoded } from "../transport/place.ts";
+import type { Encoded, RelayPlace } from "../transport/place.ts";
 
-const relayPlace = record<RelayPlace>({
+const relayPlace = record<Encoded<RelayPlace>>({
   url: text({ max: MAX_URL_LENGTH }),
-  roomKey: bytes(CHANNEL_KEY_BYTES),
+  ...encodedKeyField,
 });
 
 /** Encodes the relay URL and the invitation's channel key as CBOR in unpadded base64url. */
 export function invitationCode(meeting: RelayPlace): string {
-  return base64urlnopad.encode(encode(meeting));
+  return base64urlnopad.encode(encode(toEncoded(meeting)));
 }
 
 /**
@@ -56,7 +56,7 @@ function decodeInvitation(code: string): RelayPlace | undefined {
   const encoded = bytesOfCode(code);
   if (encoded === undefined) return undefined;
   const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 1 });
-  if (reading.ok && fits(relayPlace, reading.value)) return reading.value;
+  if (reading.ok && fits(relayPlace, reading.value)) return fromEncoded(reading.value);
   refuseNewerMessage("the invitation code", encoded);
   return undefined;
 }

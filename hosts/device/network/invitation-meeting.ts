@@ -15,7 +15,7 @@ import { RelayChannel } from "./channel/relay-channel.ts";
  * @returns a function that leaves the channel
  */
 export async function meetAtRelay(
-  { url, roomKey }: RelayPlace,
+  { url, channelKey }: RelayPlace,
   options: Omit<PeerDiscoveryOptions, "relay" | "relayChannel"> &
     ConnectOptions & {
       readonly onClosed?: (reason: string) => void;
@@ -24,7 +24,7 @@ export async function meetAtRelay(
 ): Promise<() => Promise<void>> {
   const { lent, onClosed } = options;
   const relay = lent?.client ?? (await connectClient(url, options));
-  const relayChannel = new RelayChannel(roomKey, options.random);
+  const relayChannel = new RelayChannel(channelKey, options.random);
   const discovery = new PeerDiscovery({ ...options, relay, relayChannel });
   if (onClosed !== undefined)
     relay.log(relayChannel.document("closed")).read((messages) => {

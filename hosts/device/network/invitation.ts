@@ -22,8 +22,13 @@ import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { Inbox } from "../../../runtime/ledger/sync/inbox.ts";
 import { markClosed, meetAtRelay } from "./invitation-meeting.ts";
 import { invitationCode, readInvitationCode } from "./invitation-code.ts";
-import { CHANNEL_KEY_BYTES, channelSecretFields } from "../transport/place.ts";
-import type { RelayAccess, ChannelSecret } from "../transport/place.ts";
+import {
+  CHANNEL_KEY_BYTES,
+  encodedSecretFields,
+  fromEncoded,
+  toEncoded,
+} from "../transport/place.ts";
+import type { RelayAccess, ChannelSecret, Encoded } from "../transport/place.ts";
 import type { AccountPlace, RelayConnection } from "./relay.ts";
 import { RelayChannel } from "./channel/relay-channel.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
@@ -60,7 +65,7 @@ interface Request {
 /** The inviter's answer to a new device, once the account has decided whether to admit it. */
 interface Answer {
   /** On success, the roster that includes the new device, and the account's channel secret. */
-  readonly joined?: (ChannelSecret & { readonly roster: Uint8Array }) | undefined;
+  readonly joined?: (Encoded<ChannelSecret> & { readonly roster: Uint8Array }) | undefined;
   /** On failure, the reason why the device was not admitted. */
   readonly refusal?: string | undefined;
 }
@@ -94,9 +99,9 @@ const request = record<Request>({
 });
 const answer = record<Answer>({
   joined: optional(
-    record<ChannelSecret & { readonly roster: Uint8Array }>({
+    record<Encoded<ChannelSecret> & { readonly roster: Uint8Array }>({
       roster: bytes({ max: MAX_ROSTER_BYTES }),
-      ...channelSecretFields,
+      ...encodedSecretFields,
     }),
   ),
   refusal: optional(text()),
@@ -151,7 +156,7 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
   const { random } = device;
   const oneTimeSecret = random(32);
   const key = await sealingKeyOf(oneTimeSecret);
-  const rendezvous = { url: relay.place().url, roomKey: channelKeyOf(key) };
+  const rendezvous = { url: relay.place().url, channelKey: channelKeyOf(key) };
   const { promise: joined, resolve, reject } = withResolver<string>();
   joined.catch(() => undefined);
   const closing = new AbortController();
@@ -201,7 +206,7 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
     if (admitted === undefined) reject(closing.signal.reason);
     markClosed(
       relay.client,
-      new RelayChannel(rendezvous.roomKey, random),
+      new RelayChannel(rendezvous.channelKey, random),
       admitted === undefined ? reason : "used",
     );
     await leave();
@@ -311,7 +316,7 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
     throw error;
   }
   const dataKeys = await receiving.dataKeysFor(card.id);
-  const { url: _, ...channelSecret } = relay.place();
+  const { url: _, ...channelSecret } = toEncoded(relay.place());
   sendMessage({ joined: { roster: encodeRoster(roster()), ...channelSecret } }, dataKeys);
   return card.id;
 }
@@ -394,7 +399,7 @@ export async function join(
   try {
     const { roster, dataKeys, ...secret } = await requestAdmission(
       { ...(await met), time },
-      rendezvous.roomKey,
+      rendezvous.channelKey,
       device,
     );
     return { roster: readRoster(roster), place: { url: rendezvous.url, ...secret }, dataKeys };
@@ -472,7 +477,7 @@ async function requestAdmission(
   }
   const { joined, refusal = "it gave no reason" } = parseMessage(opened, answer);
   if (joined === undefined) throw refusedError(refusal);
-  return { ...joined, dataKeys };
+  return { ...fromEncoded(joined), dataKeys };
 }
 
 /**

@@ -48,8 +48,8 @@ export function watchSwitches(open: OpenDevice): void {
  */
 async function announce(open: OpenDevice): Promise<void> {
   const { storage, ledger, device, network } = open;
-  const roomKey = storage.saved().place?.roomKey;
-  if (roomKey === undefined) return;
+  const channelKey = storage.saved().place?.channelKey;
+  if (channelKey === undefined) return;
   const heardFrom = new Set<string>();
   const stop = ledger.subscribe(({ author }) => {
     if (!heardFrom.has(author)) open.notify();
@@ -64,7 +64,7 @@ async function announce(open: OpenDevice): Promise<void> {
     if (["closed", "restoring", "removed"].includes(open.standing)) return;
     recordSwitches(open);
     for (const former of unnotified.splice(0))
-      notifyFormerRelay(open, former, new RelayChannel(roomKey, device.random)).catch(
+      notifyFormerRelay(open, former, new RelayChannel(channelKey, device.random)).catch(
         () => undefined,
       );
     if (open.membership !== "guardian") return;

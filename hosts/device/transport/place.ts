@@ -22,8 +22,8 @@ export interface RelayAccess {
 export interface RelayPlace {
   /** The relay's URL. It begins with `ws:` or `wss:`, unless the devices have a `relayAdapter`. */
   readonly url: string;
-  /** The relay channel's secret key. The field's name is part of the format of invitation codes. */
-  readonly roomKey: Uint8Array;
+  /** The relay channel's secret key. */
+  readonly channelKey: Uint8Array;
 }
 
 export const CHANNEL_KEY_BYTES = 32;
@@ -32,11 +32,8 @@ export const MAX_URL_LENGTH = 500;
 
 /** The keys of an account's current relay channel. */
 export interface ChannelSecret {
-  /**
-   * The channel's 32-byte key, which only the account's members have. The field's name is part of
-   * the stored and wire formats.
-   */
-  readonly roomKey: Uint8Array;
+  /** The channel's 32-byte key, which only the account's members have. */
+  readonly channelKey: Uint8Array;
   /**
    * The number of members that had been removed when this key was introduced. Members removed since
    * then know the key.
@@ -44,7 +41,7 @@ export interface ChannelSecret {
   readonly left: number;
   /**
    * The permanent key of the board, where key rotations are announced. Absent before the first
-   * rotation, when it is derived from `roomKey`.
+   * rotation, when it is derived from `channelKey`.
    */
   readonly boardKey?: Uint8Array | undefined;
 }
@@ -52,11 +49,33 @@ export interface ChannelSecret {
 /** The address of an account's relay channel, with the state of its key rotation. */
 export type AccountPlace = RelayPlace & ChannelSecret;
 
-export const channelSecretFields = {
-  roomKey: bytes(CHANNEL_KEY_BYTES),
+interface Keyed {
+  readonly channelKey: Uint8Array;
+}
+
+/** A value as stored records, messages and invitation codes have it: they call the channel key `roomKey`. */
+export type Encoded<Value extends Keyed> = Omit<Value, "channelKey"> & {
+  readonly roomKey: Uint8Array;
+};
+
+export const encodedKeyField = { roomKey: bytes(CHANNEL_KEY_BYTES) };
+
+export const encodedSecretFields = {
+  ...encodedKeyField,
   left: integer({ min: 0 }),
   boardKey: optional(bytes(CHANNEL_KEY_BYTES)),
 };
+
+export function toEncoded<Value extends Keyed>({ channelKey, ...rest }: Value): Encoded<Value> {
+  return { ...rest, roomKey: channelKey };
+}
+
+export function fromEncoded<Value extends Encoded<Keyed>>({
+  roomKey,
+  ...rest
+}: Value): Omit<Value, "roomKey"> & Keyed {
+  return { ...rest, channelKey: roomKey };
+}
 
 /**
  * Checks a relay URL's scheme and length.

@@ -52,7 +52,7 @@ export interface AccountChannelOptions {
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
   /**
-   * The channel secret that this device has stored: the channel's key (`roomKey`), and the number
+   * The channel secret that this device has stored: the channel's key (`channelKey`), and the number
    * of members that had been removed when it was introduced (`left`).
    */
   readonly kept: ChannelSecret;
@@ -256,7 +256,7 @@ export class AccountChannel {
 
   #openKeyedParts(): Parts {
     const { device } = this.#options;
-    const relayChannel = new RelayChannel(this.#secret.roomKey, device.random);
+    const relayChannel = new RelayChannel(this.#secret.channelKey, device.random);
     let discovery: PeerDiscovery | undefined;
     const onConnect = (): void => {
       this.mailboxes.noteConnection();
@@ -388,7 +388,7 @@ export class AccountChannel {
     const { relay, ledger, device } = this.#options;
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
     if (this.#isClosed || !isVoter || relay.logs?.() === undefined) return;
-    const relayChannel = new RelayChannel(this.#secret.roomKey, device.random);
+    const relayChannel = new RelayChannel(this.#secret.channelKey, device.random);
     const events = removalProof(ledger, this.#secret.left).map(({ bytes }) => bytes);
     for (const batch of batches(events, MAX_BATCH_EVENTS, MAX_BATCH_BYTES, ({ length }) => length))
       relay.log(relayChannel.document("events")).append(relayChannel.seal(encode(batch)));

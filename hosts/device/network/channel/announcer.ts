@@ -93,7 +93,7 @@ export class Announcer {
   async #announce(kept: ChannelSecret): Promise<void> {
     const log = this.#log;
     const key =
-      kept.left === log.removals ? kept.roomKey : this.#reader.device.random(CHANNEL_KEY_BYTES);
+      kept.left === log.removals ? kept.channelKey : this.#reader.device.random(CHANNEL_KEY_BYTES);
     log.append(await makeNotice(this.#reader, log.announcements.length, key, this.#requesters()));
   }
 

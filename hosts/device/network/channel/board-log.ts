@@ -132,5 +132,5 @@ export class BoardLog {
 }
 
 export function announcesKey({ left, commitment }: ChannelNotice, kept: ChannelSecret): boolean {
-  return left === kept.left && commitment === commitmentTo(kept.roomKey);
+  return left === kept.left && commitment === commitmentTo(kept.channelKey);
 }

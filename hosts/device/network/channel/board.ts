@@ -34,8 +34,8 @@ export interface BoardOptions {
 export const NOTICES_LOG = "notices";
 
 /** Derives the board's key from the account's first channel key. */
-export function firstBoardKey(roomKey: Uint8Array): Uint8Array {
-  return labelled("aura/board/v1", roomKey);
+export function firstBoardKey(channelKey: Uint8Array): Uint8Array {
+  return labelled("aura/board/v1", channelKey);
 }
 
 export class Board {
@@ -53,7 +53,7 @@ export class Board {
 
   constructor(options: BoardOptions, kept: ChannelSecret, onNotice: () => void) {
     const { relay, device, ledger } = options;
-    this.key = kept.boardKey ?? firstBoardKey(kept.roomKey);
+    this.key = kept.boardKey ?? firstBoardKey(kept.channelKey);
     this.relayChannel = new RelayChannel(this.key, device.random);
     const logId = this.relayChannel.document(NOTICES_LOG);
     this.#reader = { device, ledger, logId };
@@ -82,10 +82,10 @@ export class Board {
       this.announcer.save(announcement);
       return undefined;
     }
-    const roomKey =
+    const channelKey =
       offered.find((key) => commitmentTo(key) === announcement.commitment) ??
       (await this.#decrypt([announcement, ...this.#log.forwardsOf(announcement)]));
-    return roomKey && { roomKey, left: announcement.left, boardKey: this.key };
+    return channelKey && { channelKey, left: announcement.left, boardKey: this.key };
   }
 
   /** Returns true if this device is still a member, and the account has announced another key than `kept`. */

@@ -33,13 +33,13 @@ export function isNewcomer({ state }: Ledger, id: string): boolean {
  */
 export async function makeForward(
   reader: NoticeReader,
-  { left, roomKey }: ChannelSecret,
+  { left, channelKey }: ChannelSecret,
   requester: Recipient,
 ): Promise<Uint8Array> {
   const recipients = [...lastOfferOf(reader.ledger, requester.to), requester];
   // `left` identifies the key by the number of removals before it. The serial only ranks rival
   // rotations, so a forward has none.
-  const forwarded = await sealNotice(reader, { left, serial: 0 }, roomKey, recipients);
+  const forwarded = await sealNotice(reader, { left, serial: 0 }, channelKey, recipients);
   return encode({ version: 2, forwarded });
 }
 

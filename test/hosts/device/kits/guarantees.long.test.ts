@@ -118,8 +118,8 @@ it("gives a revoked kit nothing new, whatever it decrypts at the relay", async (
         .flatMap((message) => new RelayChannel(key, systemEntropy).open(message) ?? []);
     const atAddress = opened(secrets.address);
     const channels = await openChannelKeys(atAddress, found(findCard(atAddress, secrets)), secrets);
-    const messages = channels.flatMap(({ roomKey, boardKey }) =>
-      [roomKey, boardKey].flatMap(opened),
+    const messages = channels.flatMap(({ channelKey, boardKey }) =>
+      [channelKey, boardKey].flatMap(opened),
     );
     const events = eventsIn(messages.flatMap((message) => readBatch(message) ?? [message]));
     const { ledger } = home.account.agent;
@@ -131,7 +131,7 @@ it("gives a revoked kit nothing new, whatever it decrypts at the relay", async (
       devices: home.constitution.voters,
     };
     return {
-      roomKeys: channels.map(({ roomKey }) => toHex(roomKey)),
+      channelKeys: channels.map(({ channelKey }) => toHex(channelKey)),
       dataKeys: (await openDataKeys(loot)).map((key) => key.id),
       key: await openKey(loot, found(home.constitution.keys[0])),
       latest: Math.max(
@@ -155,7 +155,7 @@ it("gives a revoked kit nothing new, whatever it decrypts at the relay", async (
   await world.run(home.reshare("dkd"));
   await fill(world, "phone");
   const after = await steal();
-  expect(after).toMatchObject({ roomKeys: before.roomKeys, dataKeys: before.dataKeys });
+  expect(after).toMatchObject({ channelKeys: before.channelKeys, dataKeys: before.dataKeys });
   expect(after.latest).toBeLessThanOrEqual(revokedAt);
   expect(
     partsOf(home.account)
@@ -260,7 +260,7 @@ it("notices within a day that the start of the recovery set was deleted", async 
   await world.pass(2 * DAY);
   expect([...shown]).toEqual([true]);
   const logs = found(world.relay.connect(() => true).logs?.());
-  const channel = logIdOf(found(openDevices.get(home)?.relay).place().roomKey, "recovery-set");
+  const channel = logIdOf(found(openDevices.get(home)?.relay).place().channelKey, "recovery-set");
   let cursor = "";
   const stop = logs.read(channel, "", (page) => (cursor = page.cursor));
   await world.until(() => cursor !== "");
@@ -278,7 +278,7 @@ it("refills a deleted recovery set although a stranger has announced a later cha
   const check = await fill(world, "phone");
   const { relay, device, ledger } = found(openDevices.get(home));
   const board = found(relay).accountChannel.board.relayChannel;
-  const channel = logIdOf(found(relay).place().roomKey, "recovery-set");
+  const channel = logIdOf(found(relay).place().channelKey, "recovery-set");
   await world.close("phone");
   const forger = {
     device: { ...device, id: "stranger" },

@@ -314,7 +314,7 @@ it("deletes the former recovery set after a restart during the key rotation, and
   const { world, home, id } = await withKit(["phone"], { threshold: 1 });
   await makeKit(world, "phone");
   const { relay, storage } = found(openDevices.get(home));
-  const channel = logIdOf(found(relay).place().roomKey, "recovery-set");
+  const channel = logIdOf(found(relay).place().channelKey, "recovery-set");
   const stored = () =>
     world.run(
       new Promise<number>((resolve) =>

@@ -61,7 +61,7 @@ async function open(id: string, change: Policy["change"] = () => true): Promise<
   return home;
 }
 
-const place = record<RelayPlace>({ url: text(), roomKey: bytes(32) });
+const place = record({ url: text(), roomKey: bytes(32) });
 
 /** Where a code has two devices meet. */
 function placeOf(code: string): RelayPlace {
@@ -69,7 +69,7 @@ function placeOf(code: string): RelayPlace {
     maxBytes: 1024,
     maxDepth: 1,
   });
-  if (fits(place, read)) return read;
+  if (fits(place, read)) return { url: read.url, channelKey: read.roomKey };
   throw new Error("the test does not know this code");
 }
 
@@ -88,8 +88,8 @@ function storeOf(id: string): KeyStore {
 
 it("whoever sees the code and records all that is said does not learn the account's secret", async () => {
   const { code, joined, withdraw } = await laptop.invite();
-  const { url, roomKey } = placeOf(code);
-  const relayChannel = new RelayChannel(roomKey, random);
+  const { url, channelKey } = placeOf(code);
+  const relayChannel = new RelayChannel(channelKey, random);
   const repo = new Repo({ network: [new WebSocketClientAdapter(url, 1000)] });
   onTestFinished(() => repo.shutdown());
   const heard: string[] = [];
@@ -174,7 +174,7 @@ it("whoever answers in the place of the device that invites is found out", async
   const real = await laptop.invite();
   await real.withdraw();
   // A code whose inviter is offline.
-  const code = invitationCode({ ...placeOf(real.code), roomKey: random(32) });
+  const code = invitationCode({ ...placeOf(real.code), channelKey: random(32) });
   const key = await sealingKeyOf(random(32));
   const found = (channel: Channel): void => channel.send(encode({ height: 1, key }));
   closers.push(await meetAtRelay(placeOf(code), { time, random, found, onError }));

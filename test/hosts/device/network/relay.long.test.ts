@@ -35,7 +35,7 @@ const devices = Object.fromEntries(
 const roster = accountRoster(Object.values(devices).map(publicSide));
 /** A new agent advertises its format and offers a key. */
 const WRITTEN = 2;
-const roomKey = new Uint8Array(32).fill(5);
+const channelKey = new Uint8Array(32).fill(5);
 const time = idleClock(50);
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -66,7 +66,7 @@ async function comes(
   const found = (channel: Parameters<DeviceNetwork["add"]>[0]): void =>
     network.add(channel, "relayed");
   const { leave, client, accountChannel } = await connectRelay(
-    { url, roomKey, left: 0 },
+    { url, channelKey, left: 0 },
     { device, ledger, time, found, keep: () => undefined, onError: console.error, afterWriting },
   );
   const close = async (): Promise<void> => {
@@ -79,7 +79,7 @@ async function comes(
 
 /** How many events the account's mailbox holds. Unlike a device, this reader asks nobody to post. */
 function posted(url: string): () => number {
-  const channel = new RelayChannel(roomKey, seededEntropy("relay", "reader"));
+  const channel = new RelayChannel(channelKey, seededEntropy("relay", "reader"));
   const hashes = new Set<string>();
   clientOf(url).read(channel.document("events"), "", ({ messages }) => {
     for (const message of messages)

@@ -24,7 +24,7 @@ const relayAdapter = (url: string) => new WebSocketClientAdapter(url);
 async function arrive(id: string, url: string, access: RelayAccess = {}) {
   const own = { device: makeDevice(id), ledger: new MemoryLedger(roster), time };
   const channels: unknown[] = [];
-  const place = { url, roomKey: new Uint8Array(32), left: 0 };
+  const place = { url, channelKey: new Uint8Array(32), left: 0 };
   const relay = await connectRelay(place, {
     ...own,
     ...access,

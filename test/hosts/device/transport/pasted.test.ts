@@ -10,7 +10,7 @@ import { identity } from "../contacts/contact-party.ts";
 
 const token = "0123456789abcdef".repeat(2);
 const url = `ws://[::1]:4711/${token}`;
-const place = { url, roomKey: new Uint8Array(32).fill(251) };
+const place = { url, channelKey: new Uint8Array(32).fill(251) };
 const code = invitationCode(place);
 
 it.each([
@@ -101,7 +101,7 @@ it("finds a card beside a mention of its prefix, and with Markdown's escapes", (
 it("refuses a message with two cards or two codes, even if one is cut off", () => {
   for (const other of [eve, eve.slice(0, 500)])
     expect(() => contact(`Mine: ${other}\n> Mine: ${ann}`)).toThrow(/more than one card/);
-  const another = invitationCode({ url, roomKey: new Uint8Array(32) });
+  const another = invitationCode({ url, channelKey: new Uint8Array(32) });
   for (const other of [another, another.slice(0, -9)])
     expect(() => readInvitationCode(`${other}, not ${code}`)).toThrow(/more than one invitation/);
 });

@@ -68,10 +68,10 @@ const kept = record({
 /** Where a device meets the others, as it keeps that. */
 function placeOf(id: string) {
   const read = storeOf(id).load("account");
-  if (fits(kept, read)) return { url: read.place.url, roomKey: read.place.roomKey, left: 0 };
+  if (fits(kept, read)) return { url: read.place.url, channelKey: read.place.roomKey, left: 0 };
   throw new Error("the test does not know what a device keeps");
 }
-const secretOf = (id: string): string => toHex(placeOf(id).roomKey);
+const secretOf = (id: string): string => toHex(placeOf(id).channelKey);
 
 /** Something that the account's ledger has from now on. */
 function writes({ account: { agent } }: Home, serial: number): string {

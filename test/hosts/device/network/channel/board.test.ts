@@ -101,7 +101,7 @@ it("a key request is owed a quick answer only when no rotation is pending", asyn
   expect(alice.announcer.owesKey(rotated)).toBe(true);
   // With any other key than the announced one, a device would rotate instead of answering.
   expect(alice.announcer.owesKey(kept)).toBe(false);
-  expect(alice.announcer.owesKey({ ...rotated, roomKey: kept.roomKey })).toBe(false);
+  expect(alice.announcer.owesKey({ ...rotated, channelKey: kept.channelKey })).toBe(false);
   remove("erin");
   await dave.requestKey(kept);
   expect(alice.announcer.owesKey(rotated)).toBe(false);

@@ -12,7 +12,7 @@ import type { Member } from "../../../../../runtime/index.ts";
 import { voteEvent } from "../../../../../runtime/membership/propose.ts";
 import { deviceNames, makeDevice, stageOf, votesOfAlice } from "../../../../runtime/stage.ts";
 
-export const firstSecret = { roomKey: new Uint8Array(32).fill(5), left: 0 };
+export const firstSecret = { channelKey: new Uint8Array(32).fill(5), left: 0 };
 
 // One voting key for all: they are slow to make.
 const votingKey = votingKeyOf(votesOfAlice);

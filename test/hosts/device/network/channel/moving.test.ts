@@ -49,7 +49,7 @@ async function scene() {
         time.advance(1);
         expect(errors).toEqual([]);
         expect(one.kept.left).toBe(left);
-        for (const other of others) expect(other.kept.roomKey).toEqual(one.kept.roomKey);
+        for (const other of others) expect(other.kept.channelKey).toEqual(one.kept.channelKey);
       },
       { interval: 1, timeout: 20_000 },
     );
