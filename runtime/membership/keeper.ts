@@ -62,11 +62,16 @@ export interface KeeperOptions {
    * write in the next epoch.
    */
   readonly onError: (error: unknown) => void;
-  /**
-   * Returns true if a recovery has removed this device, which its own constitution does not show.
-   * @internal
-   */
-  readonly isReplaced?: () => boolean;
+  /** @internal */
+  readonly rival?: RivalRecovery;
+}
+
+/** A recovery replaces the constitution without a vote, so electing a successor beside it splits the account. @internal */
+export interface RivalRecovery {
+  /** Returns true if a recovery has replaced this device's constitution, or may have. */
+  readonly isPossible: () => boolean;
+  /** Calls `wake` when `isPossible` may have changed. Returns a function that unsubscribes. */
+  readonly watch: (wake: () => void) => () => void;
 }
 
 export interface ChangeOptions {
@@ -109,6 +114,7 @@ export class AccountKeeper {
   readonly #closing = new AbortController();
   #isScheduled = false;
   #cancelRetry: () => void = () => undefined;
+  #stopWatchingRival: (() => void) | undefined;
   /**
    * Serialises the keeper's work, so that a vote is stored before the ledger is evaluated again.
    */
@@ -201,7 +207,7 @@ export class AccountKeeper {
    * and appends that event. Does nothing if the key for the current height is already erased, or
    * `sign` returns `undefined`.
    * @param isFinal whether to erase the key for this height afterwards, so that the device cannot
-   * also vote on the next constitution
+   * also vote on the next constitution. Like a vote, such an event is not made beside a recovery
    * @internal
    */
   attest(sign: (secret: VotingSecret) => SignedEvent | undefined, isFinal: boolean): Promise<void> {
@@ -215,6 +221,7 @@ export class AccountKeeper {
         this.#closing.signal.aborted
       )
         return;
+      if (isFinal && this.#options.rival?.isPossible() === true) return;
       const event = sign(storedKey.secret);
       if (event === undefined) return;
       // Append without awaiting first. Another event of this device in between would name the same
@@ -249,6 +256,7 @@ export class AccountKeeper {
    */
   close(): void {
     this.#stop();
+    this.#stopWatchingRival?.();
     this.#cancelRetry();
     this.#closing.abort();
     for (const question of this.#asking.values()) question.abort();
@@ -336,7 +344,8 @@ export class AccountKeeper {
    */
   async #evaluate(): Promise<void> {
     this.#isScheduled = false;
-    const { ledger, device, time } = this.#options;
+    this.#stopWatchingRival?.();
+    const { ledger, device, time, rival } = this.#options;
     const renewal = this.#memory.prepareRenewal(ledger.state.constitution.height + 1);
     if (renewal !== undefined) {
       await renewal;
@@ -375,8 +384,12 @@ export class AccountKeeper {
       return;
     }
     // A vote could elect a rival of a lost device's removal that this device has signed and that may
-    // still be adopted, or of the recovery that has removed this device.
-    if (awaitsReporter(ledger, device.id) || this.#options.isReplaced?.() === true) return;
+    // still be adopted.
+    if (awaitsReporter(ledger, device.id)) return;
+    if (rival?.isPossible() === true) {
+      this.#stopWatchingRival = rival.watch(() => this.#scheduleEvaluation());
+      return;
+    }
     const voter = { id: device.id, voting: storedKey.secret };
     const payload = successorPayload(on, move.successor);
     const vote = voteEvent(ledger, voter, "AdoptConstitution", payload, now);

@@ -42,6 +42,7 @@ import type { KeyContext } from "./key-change/context.ts";
 import { KeyChanges } from "./operations/key-changes.ts";
 import { Locks } from "./locks/locks.ts";
 import { Recoveries } from "./operations/recover.ts";
+import { rivalRecovery } from "./recovery/rival.ts";
 import { Sponsor } from "./operations/sponsor.ts";
 import { Rewrap } from "./operations/rewrap.ts";
 import { Signing } from "./operations/sign.ts";
@@ -159,8 +160,8 @@ export class AccountDevice {
     const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
     const own = this.#ownRecords(options, hooks);
-    const isReplaced = (): boolean => own.replacement() !== undefined;
-    const keeper = new AccountKeeper({ device, ledger, time, approve, onError, isReplaced });
+    const rival = rivalRecovery(() => [this.#context, this.#recoveries.outcomes]);
+    const keeper = new AccountKeeper({ device, ledger, time, approve, onError, rival });
     signal.addEventListener("abort", () => keeper.close(), { once: true });
     const membership = (): Membership => membershipOf(own);
     const reconciler = new Reconciler({ ...own, time, membership, onError });

@@ -86,6 +86,8 @@ export class Losses {
     for (const session of [lossReports.session, FORMAT_SESSION])
       open.ledger.subscribe(() => open.notify(), { session });
     open.watch(() => this.#advanceReports());
+    // The reporter signs only once it has read the relay.
+    open.backlog.watch(() => this.pending().length > 0 && open.notify());
     const adoptions = (): readonly Adoption[] => this.#adoptions();
     open.reconciler.add({
       kind: "removal",

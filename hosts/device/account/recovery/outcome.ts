@@ -135,6 +135,22 @@ export class RecoveryOutcomes {
   }
 
   /**
+   * Returns true if an authentic recovery has replaced this device's constitution, and the device
+   * has neither refused it nor found that it cannot follow.
+   */
+  isAboutToAdopt(): boolean {
+    const { recoveries, ledger } = this.#context;
+    return recoveries.sessions
+      .all()
+      .some(
+        (one) =>
+          (this.#outcomes.get(one.id) ?? "adopted") === "adopted" &&
+          this.#endorsedBase(one)?.hash === ledger.state.constitution.hash &&
+          recoveries.isAuthentic(one),
+      );
+  }
+
+  /**
    * Checks whether a committed recovery has removed a device that this device still counts as a
    * member. Returns `diverged` if this device cannot adopt that recovery, `pending` if it has not
    * adopted it yet, and `undefined` if there is none. Recoveries that this device's user refused

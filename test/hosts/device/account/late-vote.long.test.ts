@@ -1,13 +1,13 @@
-/** A change lacks only the vote of a lost device, which is removed and later switched on. */
+/** A change lacks only the vote of one device, which is switched on after an override or a recovery. */
 import { expect, it } from "vitest";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { votedBy } from "../../../../runtime/membership/proceedings.ts";
-import { DAY } from "../world/world.ts";
+import { DAY, HOUR } from "../world/world.ts";
 import { Scene, of } from "./scene.ts";
 
 const three = ["laptop", "phone", "tablet"];
 
-/** The tablet is lost just after it has said that it is ready to vote. */
+/** The tablet crashes just after it has said that it is ready to vote. */
 async function withoutLastVote() {
   const w = await Scene.create(three, ["bob", "carol"]);
   await w.run(w.home("laptop").makeKey("dkd", of(2, ...three)));
@@ -55,4 +55,65 @@ it("casts no vote after a recovery, so that a survivor that was closed can follo
   expect(w.device("tablet").errors.splice(0).join()).toContain("this device was removed");
   expect(w.home("phone").constitution.hash).toBe(w.home("new").constitution.hash);
   expect(await w.home("phone").status()).toMatchObject({ standing: "voter", forks: [] });
+});
+
+it.each([
+  ["at once", ["phone"], true],
+  ["at once, if no device is lost", [], true],
+  ["an hour after it has opened", ["phone"], false],
+])(
+  "follows a recovery instead of voting, on a survivor that connects %s",
+  async (_, lost, isOnline) => {
+    const w = await withoutLastVote();
+    await w.close("laptop", "phone");
+    const { recovered } = await w.recover("bob", "new", lost);
+    recovered.catch(() => undefined);
+    await w.pass(3 * DAY);
+    w.device("tablet").policy = { recovery: () => w.sleep(600).then(() => true) };
+    if (!isOnline) w.offline("tablet");
+    await w.open("tablet");
+    await w.pass(HOUR);
+    w.online("tablet");
+    await w.pass(HOUR);
+    await w.open("laptop");
+    await w.pass(120);
+    for (const id of ["tablet", "laptop"])
+      expect(w.home(id).constitution.hash).toBe(w.home("new").constitution.hash);
+  },
+);
+
+it("casts its vote once its user has refused the recovery", async () => {
+  const w = await withoutLastVote();
+  await w.close("laptop", "phone");
+  const { recovered } = await w.recover("bob", "new", []);
+  recovered.catch(() => undefined);
+  await w.pass(3 * DAY);
+  w.device("tablet").policy = { recovery: () => w.sleep(600).then(() => false) };
+  await w.open("tablet");
+  await w.pass(HOUR);
+  expect(w.device("tablet").errors.splice(0).join()).toContain("has not agreed");
+  expect(w.home("tablet").constitution.former).toMatchObject([{ id: "carol" }]);
+});
+
+it("follows a recovery instead of completing its own report of the same loss", async () => {
+  const w = await Scene.create(three, ["bob"]);
+  await w.run(w.home("laptop").makeKey("dkd", of(2, ...three)));
+  await w.run(w.home("laptop").entrust("dkd", of(1, "bob")));
+  await w.close("tablet", "phone");
+  void w
+    .home("laptop")
+    .lost("tablet")
+    .catch(() => undefined);
+  await w.pass(60);
+  w.crash("laptop");
+  await w.open("phone");
+  await w.pass(60);
+  await w.close("phone");
+  const { recovered } = await w.recover("bob", "new", ["tablet"]);
+  recovered.catch(() => undefined);
+  await w.pass(3 * DAY);
+  w.device("laptop").policy = { recovery: () => w.sleep(600).then(() => true) };
+  await w.open("laptop");
+  await w.pass(HOUR);
+  expect(w.home("laptop").constitution.hash).toBe(w.home("new").constitution.hash);
 });
