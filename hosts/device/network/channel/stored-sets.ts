@@ -45,7 +45,12 @@ export class StoredSets {
 
   constructor(options: StoredSetsOptions, board: RelayChannel) {
     this.#options = options;
-    this.#superseded = new SupersededSets(options.ledger, options.recoverySet?.superseded);
+    this.#superseded = new SupersededSets({
+      ledger: options.ledger,
+      time: options.time,
+      store: options.recoverySet?.superseded,
+      onRefill: () => this.discardSuperseded(),
+    });
     this.#membership = this.#open("membership", board);
     this.#stopWatching = options.relay.onFallback?.(() => this.close());
   }
