@@ -67,6 +67,11 @@ export function releaseOf(ledger: Ledger, device: string): number {
   );
 }
 
+/** Whether the device has ever advertised a release before this one. */
+export function hasRunBefore(ledger: Ledger, device: string, release: number): boolean {
+  return advertisementsOf(ledger, device).some(({ payload }) => releaseIn(payload) < release);
+}
+
 /** Versions 0.2 to 0.4 stored an empty payload. Other fields, which a later release may add, are ignored. */
 function releaseIn(payload: unknown): number {
   const hasRelease = typeof payload === "object" && payload !== null && "release" in payload;

@@ -33,7 +33,7 @@ import type { Sharing } from "./options.ts";
 import type { Packages } from "./packages.ts";
 import { SessionLog, authorsOf } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
-import { guardiansOf, idsOf, isSameSharing, lineageOf } from "./sharing.ts";
+import { guardiansOf, idsOf, isSameSharing, lineageOf, withoutFormer } from "./sharing.ts";
 import { kitVerdicts, kitsOf } from "./kit-records/notes.ts";
 import { packageHash as hashOf, publicPackageOf } from "../../../protocols/shared-key.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
@@ -258,13 +258,21 @@ export class RecoveryLog {
    */
   awaitingKey(keyset: string): AdoptedRecovery | undefined {
     const recovery = this.latest();
+    return recovery && this.#isUnchangedSince(recovery, keyset) ? recovery : undefined;
+  }
+
+  /** Returns the remaining devices that recoveries have added since the key was last reshared. */
+  addedSinceResharing(keyset: string): readonly string[] {
+    return this.chronological()
+      .flatMap((attempt) => this.adopted(attempt) ?? [])
+      .filter((recovery) => this.#isUnchangedSince(recovery, keyset))
+      .flatMap(({ newDevices }) => withoutFormer(this.#context.ledger, newDevices).members);
+  }
+
+  /** A resharing gives the key's entry a new fencing token, so the same token means that there was none. */
+  #isUnchangedSince({ base }: AdoptedRecovery, keyset: string): boolean {
     const entry = this.#context.keys.entryOf(keyset);
-    // A resharing gives the key's entry a new fencing token, so the same token means no resharing
-    // since the recovery.
-    const isUnchanged =
-      entry &&
-      recovery?.base.keys.some((key) => key.keyset === keyset && key.token === entry.token);
-    return isUnchanged === true ? recovery : undefined;
+    return base.keys.some((key) => key.keyset === keyset && key.token === entry?.token);
   }
 
   /**

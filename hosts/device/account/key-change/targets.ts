@@ -13,10 +13,14 @@
  * A *keyset* is a key's name. The *voters* are the devices that vote on membership changes, whether
  * or not they hold a share.
  */
+import { hasRunBefore, isOutdated, releaseOf } from "../../../../runtime/ledger/format-support.ts";
 import type { Sharing } from "../options.ts";
 import { fillToThreshold, idsOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
 import { lacksShare } from "./missing-shares.ts";
+
+/** The first release that reshares a key only to give a recovery's new device a share. */
+const SHARES_EVERY_KEY = 6;
 
 /**
  * Returns the devices that hold shares of a key, including removed ones, and its threshold.
@@ -90,7 +94,7 @@ export function dealersFor(context: KeyContext, keyset: string): Sharing | undef
  *
  * After a removal, the remaining holders keep the key, with the same threshold.
  *
- * After a recovery, the key goes to the remaining holders and the new devices. Its threshold is the
+ * After a recovery, each key goes to the remaining holders and the new devices. Its threshold is the
  * old one or the one that the recovery set for the new devices, whichever is larger. If there are
  * fewer holders than that, other voters are added. Finally, the threshold is raised to at least 2
  * and then capped at the number of holders. For example, if a recovery replaces B and C with D at
@@ -105,19 +109,48 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const recovery = recoveries.awaitingKey(keyset);
   if (recovery === undefined)
     return hasLostHolder && !isStranded(context, keyset) ? remaining : undefined;
-  // A key that the recovery itself has handed to the new devices is always reshared.
-  // Any other key is left alone in two cases: no holder was removed and
-  // enough of them have their shares, or it is stranded and the guardians cannot restore it.
-  if (!recoveries.hasDelivered(recovery, keyset)) {
-    if (!hasLostHolder && !isStranded(context, keyset)) return undefined;
-    if (isStranded(context, keyset) && packages.recoverable(keyset) === undefined) return undefined;
-  }
+  // An upgrade must not change the holders of a key that an earlier release has left alone.
+  const owed = recoveries
+    .addedSinceResharing(keyset)
+    .filter((id) => !hasRunBefore(ledger, id, SHARES_EVERY_KEY));
+  if (owed.length === 0 && isIntact(context, keyset)) return undefined;
+  const isObtainable =
+    !isStranded(context, keyset) ||
+    recoveries.hasDelivered(recovery, keyset) ||
+    packages.recoverable(keyset) !== undefined;
+  if (!isObtainable) return undefined;
   const added = withoutFormer(ledger, recovery.newDevices);
   const threshold = Math.max(before.threshold, added.threshold);
-  const holders = { members: [...remaining.members, ...added.members], threshold };
+  const holders = {
+    members: [...new Set([...remaining.members, ...owed, ...added.members])],
+    threshold,
+  };
   const { members } = fillToThreshold(
     holders,
     idsOf(recovery.constitution.voters).filter((id) => ledger.state.member(id)),
   );
   return { members, threshold: Math.min(Math.max(threshold, 2), members.length) };
+}
+
+/** Returns the dealers whose release starts the key's due resharing, in the order in which they try. */
+export function leadersAmong(
+  context: KeyContext,
+  keyset: string,
+  { members }: Sharing,
+): readonly string[] {
+  const { ledger } = context;
+  return isIntact(context, keyset)
+    ? members.filter((id) => releaseOf(ledger, id) >= SHARES_EVERY_KEY)
+    : members.filter((id) => !isOutdated(ledger, id));
+}
+
+/** Returns true if the key has lost no holder, is usable, and was not handed over by a recovery. */
+function isIntact(context: KeyContext, keyset: string): boolean {
+  const { ledger, recoveries } = context;
+  const recovery = recoveries.awaitingKey(keyset);
+  return (
+    holdersOf(context, keyset).members.every((id) => ledger.state.member(id) !== undefined) &&
+    !isStranded(context, keyset) &&
+    !(recovery !== undefined && recoveries.hasDelivered(recovery, keyset))
+  );
 }

@@ -5,7 +5,6 @@
  * could start it wait for staggered times (`standBy`). The `reconciler` calls `#due` repeatedly,
  * and runs the work that it returns.
  */
-import { isOutdated } from "../../../../runtime/ledger/format-support.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
 import { WEEK, standBy } from "../key-change/context.ts";
@@ -13,7 +12,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
-import { dueSharing, isStranded, dealersFor } from "../key-change/targets.ts";
+import { dueSharing, isStranded, dealersFor, leadersAmong } from "../key-change/targets.ts";
 import { recordForcedThreshold } from "../lowered-threshold.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
@@ -72,8 +71,7 @@ export class Removals {
         { duty: "deals", devices: source.members, count: source.threshold },
         { duty: "receives", devices: target.members, count: target.members.length },
       ];
-      // The devices that could propose the resharing, in the order in which they try.
-      const leaders = source.members.filter((id) => !isOutdated(ledger, id));
+      const leaders = leadersAmong(this.#context, keyset, source);
       const waitingFor =
         leaders.length === 0 ? source.members : blockers(quorums, (id) => online.includes(id));
       const isBusy = lockedResharings

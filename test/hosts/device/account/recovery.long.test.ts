@@ -119,3 +119,24 @@ it("names the guardian that refuses or never answers, and lets a new attempt rep
   await w.run((await w.recover("bob", "new")).recovered, 3 * DAY);
   await expect(replaced.recovered).rejects.toThrow(/withdrawn/);
 });
+
+it("gives the new device a share of each key, also of those that no lost device held", async () => {
+  const w = await Scene.create(["phone", "laptop"], ["bob"]);
+  await w.run(w.on("phone").makeKey("dkd", of(2, "phone", "laptop")));
+  await w.run(w.on("phone").entrust("dkd", of(1, "bob")));
+  await w.run(w.on("phone").makeKey("sig", of(1, "phone")));
+  const { publicKey } = await w.run(w.on("phone").sign(LOGIN));
+  await w.settle();
+  await w.close("phone", "laptop");
+  const { recovered } = await w.recover("bob", "new", ["laptop"]);
+  await w.pass(3 * DAY);
+  const { pending } = await w.on("new").status();
+  for (const subject of ["dkd", "sig"])
+    expect(pending).toContainEqual({ kind: "reshare", subject, waitingFor: ["phone"] });
+  await w.open("phone");
+  await w.run(recovered);
+  await w.settle();
+  const held = { hasShare: true, threshold: 2 };
+  expect(await w.on("new").status()).toMatchObject({ keys: [held, held], pending: [] });
+  expect(await w.run(w.on("new").sign(LOGIN))).toMatchObject({ publicKey });
+});

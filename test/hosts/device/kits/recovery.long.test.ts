@@ -3,12 +3,18 @@ import { expect, it } from "vitest";
 import { hasAccount } from "../../../../hosts/device/index.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { DAY } from "../world/world.ts";
+import type { World } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
 import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import { documentCustody } from "../../../../hosts/device/documents/custody.ts";
 import { secretNotes } from "../../../../hosts/device/account/secret-records.ts";
 import { found } from "../../../runtime/stage.ts";
 import { logIdOf } from "../../../../hosts/device/network/channel/relay-channel.ts";
+
+async function storedSharings(world: World, name: string) {
+  const sharings = (await world.device(name).storedShares()).map((one) => one.publicPackage);
+  return sharings.toSorted((a, b) => a.keyset.localeCompare(b.keyset));
+}
 
 it("recovers an account without a key, a year later and then again", async () => {
   const { world, words, id } = await withKit(["phone"]);
@@ -62,7 +68,7 @@ it("follows later devices, resharings, a loss and a replaced key", async () => {
   expect(world.errors).toEqual([]);
 }, 120_000);
 
-it("brings in a survivor that slept for a year, and never gives the new device a key that is still usable", async () => {
+it("brings in a survivor that slept for a year, and never gives the new device the whole of a key that is still usable", async () => {
   const { world, home, words } = await withKit(["laptop", "phone"], { threshold: 2 });
   await world.run(home.makeKey("sig", { members: ["laptop"], threshold: 1 }));
   const check = await fill(world, "phone");
@@ -70,15 +76,40 @@ it("brings in a survivor that slept for a year, and never gives the new device a
   await lose(world, "phone");
   await world.pass(365 * DAY);
   await recoverWith(world, "new", words, { lost: ["phone"] });
+  expect(await storedSharings(world, "new")).toMatchObject([{ keyset: "dkd", members: ["new"] }]);
   await world.close("new");
   await world.pass(365 * DAY);
   for (const name of ["laptop", "new"]) await world.open(name);
   await world.settle();
   await check("new");
-  expect((await world.device("new").storedShares()).map((one) => one.publicPackage)).toMatchObject([
+  expect(await storedSharings(world, "new")).toMatchObject([
     { keyset: "dkd", members: ["laptop", "new"], threshold: 2 },
+    { keyset: "sig", members: ["laptop", "new"], threshold: 2 },
   ]);
   expect(await statusOf(world, "laptop")).toMatchObject({ recoverable: true, pending: [] });
+}, 120_000);
+
+it("gives each device that is restored beside a survivor a share, and shows the wait for it", async () => {
+  const { world, words } = await withKit(["phone"], { threshold: 1 });
+  const check = await fill(world, "phone");
+  await world.close("phone");
+  for (const name of ["laptop", "tablet"]) await recoverWith(world, name, words, { lost: [] });
+  await world.pass(DAY);
+  for (const name of ["laptop", "tablet"])
+    expect((await statusOf(world, name)).pending).toContainEqual({
+      kind: "reshare",
+      subject: "dkd",
+      waitingFor: ["phone"],
+    });
+  await world.open("phone");
+  await world.pass(120);
+  for (const name of ["phone", "laptop", "tablet"])
+    expect(await statusOf(world, name)).toMatchObject({
+      keys: [{ hasShare: true, threshold: 2 }],
+      recoverable: true,
+      pending: [],
+    });
+  await check("laptop");
 }, 120_000);
 
 it("works beside guardians in both orders, and returns a key that they lacked", async () => {
@@ -282,9 +313,14 @@ it.each(["deleted", "left"])(
   120_000,
 );
 
-it.each([0, 40])(
-  "refuses a revoked kit when a device that guardians have replaced returns after %i days",
-  async (days) => {
+it.each([
+  ["at once", 0, "removed"],
+  ["after 40 days", 40, "removed"],
+  // The restore has taken the proof of its removal, so it posts the former recovery set again.
+  ["after a restore of the relay", 0, "voter"],
+])(
+  "refuses a revoked kit when a device that guardians have replaced returns %s",
+  async (_, days, standing) => {
     const { world, home, words, id } = await withKit(["phone"], {
       threshold: 1,
       guardians: ["bob"],
@@ -294,6 +330,7 @@ it.each([0, 40])(
     // The kit cannot verify a recovery with the replaced key.
     await world.run(home.replaceKey("dkd"));
     await lose(world, "phone");
+    const restore = world.relay.backup();
     await world.open("bob");
     await world.pass(60);
     await world.run((await world.recover("bob", "new", ["phone"])).recovered);
@@ -302,10 +339,20 @@ it.each([0, 40])(
     await makeKit(world, "new");
     await world.run(world.home("new").revokeKit(id));
     await world.pass(60 + days * DAY);
+    if (standing === "voter") {
+      await world.close("new");
+      restore();
+      await world.open("new");
+      await world.pass(120);
+    }
     await world.open("phone");
     await world.pass(60);
-    expect(await statusOf(world, "phone")).toMatchObject({ standing: "removed" });
+    expect(await statusOf(world, "phone")).toMatchObject({ standing });
     await expect(enter(world, "other", words)).rejects.toMatchObject({ code: "NotAdmitted" });
+    // The two devices do not keep undoing each other's work.
+    const { up } = world.relay.traffic;
+    await world.pass(600);
+    expect(world.relay.traffic.up - up).toBe(0);
   },
   120_000,
 );

@@ -199,7 +199,13 @@ export async function checkRecovered(life: Life, id: string, prospect: Prospect)
   if (life.hasDocuments) await checkReturned(life, id);
   assert(ledger.state.sessionEpoch > prospect.sessionEpoch, "the session epoch was not bumped");
   await replaceLostKeys(life, id, prospect);
-  const { keys } = await home.status();
+  const { keys, pending } = await home.status();
+  // An interrupted change may have chosen other holders since.
+  for (const { keyset, usable, hasShare } of prospect.isContested ? [] : keys)
+    assert(
+      !usable || hasShare || pending.some(({ subject }) => subject === keyset),
+      `${id} has no share of ${keyset}, and waits for none`,
+    );
   for (const { keyset } of prospect.keys) {
     const key = keys.find((one) => one.keyset === keyset);
     assert(key?.usable === true, `${keyset} was not recovered`);
