@@ -48,10 +48,9 @@ export interface WriteGuard {
 /** @tier advanced */
 export class MemoryLedger implements Ledger {
   /** @internal */
-  guard: WriteGuard | undefined;
-  /** @internal */
   syncDeferred: (() => void) | undefined;
   protected readonly index: EventIndex;
+  #guard: WriteGuard | undefined;
   readonly #store: WriteEvents | undefined;
   readonly #topics = new EventTopics();
   readonly #peers = new Set<Peer>();
@@ -106,9 +105,14 @@ export class MemoryLedger implements Ledger {
     return this.history.expiredIds.has(id) || this.history.expired.has(id);
   }
 
+  /** @internal */
+  guardWith(guard: WriteGuard): void {
+    this.#guard = guard;
+  }
+
   /** @throws ProtocolError `Storage` if the event cannot be stored; the ledger is then unchanged */
   append(bytes: Uint8Array): Admission {
-    this.guard?.beforeAppend();
+    this.#guard?.beforeAppend();
     if (this.#continuesExpired(bytes)) return { status: "quarantined", reason: "Closed" };
     const admission = this.index.admit(bytes);
     this.#commit([admission], []);
@@ -123,7 +127,7 @@ export class MemoryLedger implements Ledger {
   receive(events: readonly Uint8Array[], sentTo: readonly string[]): void {
     const admissions = events.map((bytes) => this.index.admit(bytes));
     for (const each of admissions)
-      if (each.status === "admitted") this.guard?.onReceive(each.event);
+      if (each.status === "admitted") this.#guard?.onReceive(each.event);
     this.#commit(admissions, sentTo);
   }
 

@@ -9,10 +9,9 @@ import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import { documentCustody } from "../../device/documents/custody.ts";
 import { TOMBSTONE } from "../../device/documents/part.ts";
-import type { DocumentSync } from "../../device/documents/sync.ts";
-import type { OpenDevice } from "../../device/context/lifecycle.ts";
+import type { DocumentSync, Editors } from "../../device/documents/sync.ts";
+import type { DeviceContext } from "../../device/context/device-context.ts";
 import type { EditTracker } from "./edit-tracker.ts";
 import { Presence } from "./presence.ts";
 import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
@@ -22,8 +21,8 @@ import { nextStatus } from "./status.ts";
 import type { DocumentsStatus } from "./status.ts";
 import type { SyncMessage } from "./sync-message.ts";
 
-export class AccountDocuments {
-  readonly open: OpenDevice;
+export class AccountDocuments implements Editors {
+  readonly open: DeviceContext;
   readonly sync: DocumentSync;
   status: DocumentsStatus;
   /** Notified when `status` has been replaced by a new object. */
@@ -31,30 +30,23 @@ export class AccountDocuments {
   readonly repos: Repos;
   #presence: Presence | undefined;
 
-  /**
-   * Starts document sync on the device.
-   * @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it
-   */
-  constructor(open: OpenDevice) {
-    const sync = documentCustody(open).start();
+  constructor(open: DeviceContext, sync: DocumentSync) {
     const repos = new Repos(open, sync.library);
     this.open = open;
     this.sync = sync;
     this.repos = repos;
     this.status = nextStatus(undefined, sync.library, { isCurrent: false, error: undefined });
-    // Give the sync loop its access to the `Repo`s, which it needs for work that only Automerge can
-    // do.
-    sync.editors = {
-      collect: () => repos.collect(),
-      reconcile: (id) => repos.update(id, true),
-      ask: (id, changes) => repos.ask(id, changes),
-      close: () => {
-        this.#presence?.close();
-        repos.close();
-      },
-    };
     sync.steps.watch(() => this.#afterStep());
-    sync.alarm.set();
+    sync.attach(this);
+  }
+
+  readonly collect: Editors["collect"] = () => this.repos.collect();
+  readonly reconcile: Editors["reconcile"] = (id) => this.repos.update(id, true);
+  readonly ask: Editors["ask"] = (id, changes) => this.repos.ask(id, changes);
+
+  close(): void {
+    this.#presence?.close();
+    this.repos.close();
   }
 
   /**

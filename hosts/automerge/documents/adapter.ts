@@ -10,9 +10,7 @@ import type {
 import { EventEmitter } from "eventemitter3";
 import { fits } from "../../../runtime/schema.ts";
 import type { Home } from "../../device/home/home.ts";
-import type { OpenDevice } from "../../device/context/lifecycle.ts";
 import { AccountDocuments } from "./account-documents.ts";
-import { documentCustody } from "../../device/documents/custody.ts";
 import { documentId } from "../../device/documents/part.ts";
 import { EditTracker } from "./edit-tracker.ts";
 import { exportDocuments, importDocuments } from "./export.ts";
@@ -73,8 +71,6 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
   readonly resolveUnverified: (decision: "accept" | "discard") => void;
 }
 
-const documentsByDevice = new WeakMap<OpenDevice, AccountDocuments>();
-
 /**
  * Syncs the documents of an automerge-repo `Repo` with the account's other devices, end-to-end encrypted, also when
  * they are never online together. Pass the result in the `Repo`'s `network`.
@@ -85,9 +81,11 @@ const documentsByDevice = new WeakMap<OpenDevice, AccountDocuments>();
 export function documents(home: Home): DocumentsAdapter {
   const open = requireHome(home, "documents");
   open.requireOpen();
-  const account = documentsByDevice.get(open) ?? new AccountDocuments(open);
-  documentsByDevice.set(open, account);
-  return new RepoAdapter(account);
+  const sync = open.documents.start();
+  const { editors } = sync;
+  return new RepoAdapter(
+    editors instanceof AccountDocuments ? editors : new AccountDocuments(open, sync),
+  );
 }
 
 /**
@@ -100,7 +98,7 @@ export function documents(home: Home): DocumentsAdapter {
 export function dismissUnreadable(home: Home): void {
   const open = requireHome(home, "dismissUnreadable");
   open.requireOpen();
-  documentCustody(open).start().unreadable.dismiss();
+  open.documents.start().unreadable.dismiss();
 }
 
 class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements DocumentsAdapter {

@@ -8,11 +8,10 @@ import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, fromHex, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { refuseNewerSealed, sealAtRest } from "../../../runtime/crypto/vault.ts";
-import { partsOf } from "../../device/account/device.ts";
 import { KEY_ID_BYTES } from "../../device/account/secrets/data-keys.ts";
 import type { DataKey } from "../../device/account/secrets/data-keys.ts";
 import type { Home } from "../../device/home/home.ts";
-import type { OpenDevice } from "../../device/context/lifecycle.ts";
+import type { DeviceContext } from "../../device/context/device-context.ts";
 import { requireHome } from "./require-home.ts";
 import { tryOpening } from "../../device/documents/sealed.ts";
 
@@ -73,7 +72,7 @@ interface ClosableStorage extends StorageAdapterInterface {
  * `Repo` saves with a delay.
  */
 class StorageCipher {
-  readonly #openDevice: OpenDevice;
+  readonly #openDevice: DeviceContext;
   /**
    * The fallback key, derived from the device's identity. It is used while the device has no
    * current data key, as just after joining or after its removal.
@@ -81,7 +80,7 @@ class StorageCipher {
   readonly #fallbackKey: DataKey;
   #isReported = false;
 
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext) {
     const { id, signing } = open.device;
     const key = hkdf(signing.secretKey, "aura/documents/own-storage/v1", id, 32);
     this.#openDevice = open;
@@ -89,7 +88,7 @@ class StorageCipher {
   }
 
   async seal(name: StorageKey, data: Uint8Array): Promise<Uint8Array> {
-    const key = (await partsOf(this.#openDevice.account).dataKeys.current()) ?? this.#fallbackKey;
+    const key = (await this.#openDevice.account.dataKeys.current()) ?? this.#fallbackKey;
     const { random } = this.#openDevice.device;
     return concatBytes(
       fromHex(key.id),
@@ -107,7 +106,7 @@ class StorageCipher {
     const id = toHex(value.subarray(0, KEY_ID_BYTES));
     const sealed = value.subarray(KEY_ID_BYTES);
     refuseNewerSealed("a value in the Repo's storage", sealed);
-    const keys = [this.#fallbackKey, ...(await partsOf(this.#openDevice.account).dataKeys.all())];
+    const keys = [this.#fallbackKey, ...(await this.#openDevice.account.dataKeys.all())];
     const key = keys.find((one) => one.id === id);
     const data = key && tryOpening(sealed, subkey(key), lengthPrefixed(...name));
     // An unreadable storage id is not worth reporting, since the Repo replaces it with a new random

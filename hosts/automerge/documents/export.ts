@@ -7,7 +7,7 @@ import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
 import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import type { DocumentLibrary } from "../../device/documents/library.ts";
 import { partsUpTo } from "../../device/documents/part.ts";
-import type { OpenDevice } from "../../device/context/lifecycle.ts";
+import type { DeviceContext } from "../../device/context/device-context.ts";
 import { stretch } from "../../device/folder/passphrase.ts";
 import type { AccountDocuments } from "./account-documents.ts";
 import { readExport, writeExport } from "./export-file.ts";
@@ -76,7 +76,7 @@ export async function importDocuments(
 async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
   open.requireOpen();
   // A guardian is a member that only holds recovery shares, and does not sync documents.
-  if (open.membership === "guardian")
+  if (open.standing().membership === "guardian")
     throw open.error(
       "InvalidState",
       "a guardian has no documents",
@@ -113,7 +113,7 @@ function mergeIntoLibrary(
   for (const part of detached) library.add({ id, part: { ...part, isWhole: false } }, "relay");
 }
 
-function keyOf({ options }: OpenDevice, passphrase: string | undefined): KeyForSalt | undefined {
+function keyOf({ options }: DeviceContext, passphrase: string | undefined): KeyForSalt | undefined {
   if (passphrase === undefined) return undefined;
   return async (salt) => (await stretch(options, passphrase, salt)).key;
 }
@@ -122,7 +122,7 @@ function keyOf({ options }: OpenDevice, passphrase: string | undefined): KeyForS
  * Validates the options strictly and returns the passphrase, so that a misplaced or misspelt option
  * cannot produce an unencrypted file.
  */
-function passphraseIn(open: OpenDevice, options: unknown = {}): string | undefined {
+function passphraseIn(open: DeviceContext, options: unknown = {}): string | undefined {
   const todo = "Pass { passphrase } with some text, or no options for an unencrypted file";
   if (
     typeof options !== "object" ||
@@ -136,7 +136,7 @@ function passphraseIn(open: OpenDevice, options: unknown = {}): string | undefin
   throw open.error("InvalidInput", "the passphrase is empty or not a string", todo);
 }
 
-function bytesIn(open: OpenDevice, file: unknown): Uint8Array {
+function bytesIn(open: DeviceContext, file: unknown): Uint8Array {
   if (isArrayBuffer(file)) return new Uint8Array(file);
   if (ArrayBuffer.isView(file))
     return new Uint8Array(file.buffer, file.byteOffset, file.byteLength);

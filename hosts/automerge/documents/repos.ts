@@ -6,7 +6,7 @@
  */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { OpenDevice } from "../../device/context/lifecycle.ts";
+import type { DeviceContext } from "../../device/context/device-context.ts";
 import type { DocumentLibrary } from "../../device/documents/library.ts";
 import type { DocumentLog } from "../../device/documents/log.ts";
 import type { EditTracker } from "./edit-tracker.ts";
@@ -48,7 +48,7 @@ export class Repos {
    * connect it.
    */
   readonly connecting: Set<() => boolean> = new Set();
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #library: DocumentLibrary;
   readonly #peers = new Set<RepoPeer>();
   /** Notifies `collect` when a `Repo` connects. */
@@ -60,7 +60,7 @@ export class Repos {
   /** The function that cancels the next poll of each `Repo` with a recent edit. */
   readonly #duePolls = new Map<RepoPeer, () => void>();
 
-  constructor(open: OpenDevice, library: DocumentLibrary) {
+  constructor(open: DeviceContext, library: DocumentLibrary) {
     this.#open = open;
     this.#library = library;
     this.#heldAtStart = new Set([...library.documents.keys()].filter((id) => this.#hasParts(id)));

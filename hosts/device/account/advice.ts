@@ -8,13 +8,13 @@ import { guardiansOf, idsOf } from "./sharing.ts";
 /** The part of an account's context on which advice depends. */
 export interface Advised {
   readonly ledger: Ledger;
-  readonly hooks: { readonly kitAtRelay?: (kit: Kit) => KitAtRelay };
+  readonly home: { readonly kitAtRelay: (kit: Kit) => KitAtRelay };
 }
 
 /** Returns the ids of the kits whose words somebody has, and that are not known to have fallen behind. */
-function usableKits({ ledger, hooks }: Advised): readonly string[] {
+function usableKits({ ledger, home }: Advised): readonly string[] {
   const issued = kitsOf(ledger).filter(({ id }) => isIssued(ledger, id));
-  return idsOf(issued.filter((kit) => hooks.kitAtRelay?.(kit) !== "diverged"));
+  return idsOf(issued.filter((kit) => home.kitAtRelay(kit) !== "diverged"));
 }
 
 /**

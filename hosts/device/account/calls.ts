@@ -212,8 +212,8 @@ export class Call {
 
   /** Throws if the call was cancelled, or the device is closed or read-only after a restore. */
   #requireActive(): void {
-    const suspension = this.#context.suspension();
-    if (suspension !== undefined) throw suspension;
+    const { name, restoring } = this.#context.standing();
+    if (restoring !== undefined && name !== "closed") throw restoring.error;
     if (this.#context.signal.aborted) throw closedError(this.#context, this.#name);
     if (this.signal.aborted)
       throw this.aborted("Cancelled", "was cancelled", "Call it again if it is still needed");

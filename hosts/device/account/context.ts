@@ -4,7 +4,6 @@
  * listed in its *constitution*. An *invitation* is a protocol session in which this device has a
  * role, and which it can join or decline through its `agent`.
  */
-import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import type { KeptShares } from "../../../protocols/index.ts";
@@ -14,14 +13,14 @@ import { answerInvitations } from "../../../runtime/session/open/answer-invitati
 import { anySignal } from "../../../runtime/time/signals.ts";
 import type { AccountKeys } from "./keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
-import type { Reconciler } from "./reconcile.ts";
-import { removalOf } from "./standing.ts";
-import type { OwnRecords } from "./standing.ts";
+import type { AccountReconciler } from "./reconcile.ts";
+import { standingOf } from "./standing.ts";
+import type { DeviceStanding, LocalRecords, OwnRecords } from "./standing.ts";
 import type { Kit, KitAtRelay } from "./kit-records/notes.ts";
 import { liveMembers } from "./sharing.ts";
 
 /**
- * Describes this device's own removal to the `beforeLeaving` hook, just before the device proposes
+ * Describes this device's own removal to `beforeLeaving`, just before the device proposes
  * or votes for it.
  */
 export interface Leaving {
@@ -33,8 +32,37 @@ export interface Leaving {
   readonly signal: AbortSignal | undefined;
 }
 
-export interface AccountContext
-  extends AccountDeviceOptions, Omit<OwnRecords, "ledger" | "device"> {
+/** What the account's operations need from the device's folder, relay, documents and kits. */
+export interface HomeServices {
+  readonly records: () => LocalRecords;
+  readonly hasReadRelay: () => boolean;
+  /** Gives a device that has just opened time to connect, until `isEnough` holds. */
+  readonly untilConnected: (
+    isEnough: () => boolean,
+    signal: AbortSignal | undefined,
+  ) => Promise<void>;
+  /** Returns true if this device's event with this hash has yet to reach the relay. */
+  readonly isUnsent: (hash: string) => boolean;
+  /** Returns the epoch at which this device was opened with another relay, until the ledger records that switch. */
+  readonly unrecordedSwitch: () => number | undefined;
+  /** Uploads the documents that only this device has, before the device is removed. */
+  readonly beforeLeaving: (leaving: Leaving) => Promise<void>;
+  /** Called when a data key has been stored. */
+  readonly onDataKey: () => void;
+  readonly kitAtRelay: (kit: Kit) => KitAtRelay;
+  /** Returns true while the relay lacks a record that a kit needs. */
+  readonly hasUnsentKit: () => boolean;
+  /** Returns true while this new device has a kit's seed, and so has yet to take the account's keys. */
+  readonly hasKitSeed: () => boolean;
+}
+
+export interface AccountContext extends AccountDeviceOptions {
+  readonly home: HomeServices;
+  /** Returns the present input of `standingOf`. */
+  readonly records: () => OwnRecords;
+  readonly standing: () => DeviceStanding;
+  /** Fires when the device closes, or finds that it was restored from a backup. */
+  readonly signal: AbortSignal;
   readonly agent: DeviceAgent;
   /** Casts this device's votes on membership changes, locks and counters. */
   readonly keeper: AccountKeeper;
@@ -43,48 +71,21 @@ export interface AccountContext
   /** Looks up the account's threshold keys. */
   readonly keys: AccountKeys;
   /** Runs background work that is derived from the ledger, such as resharing after a removal. */
-  readonly reconciler: Reconciler;
+  readonly reconciler: AccountReconciler;
   /**
    * Fires just before a `Home` closes, while it can still write. A call that does not resume after
    * a restart then withdraws its request, so that no user is asked about it.
    */
   readonly callsEnded: AbortSignal;
-  /** Callbacks that components constructed later fill in, mostly `Home`. */
-  readonly hooks: {
-    /** Supplies `missedChange`, which only the relay's announcements reveal. */
-    missedChange?: () => ProtocolError | undefined;
-    /**
-     * Gives a device that has just opened time to connect, until `isEnough` holds. One that is left
-     * behind gets time to read the relay.
-     */
-    untilConnected?: (isEnough: () => boolean, signal: AbortSignal | undefined) => Promise<void>;
-    /** Uploads the documents that only this device has, before the device is removed. */
-    beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
-    /**
-     * If this device was opened with a different relay than before, returns the epoch of that
-     * switch. Returns `undefined` otherwise, and once the ledger records the switch.
-     */
-    unrecordedSwitch?: () => number | undefined;
-    /**
-     * Returns true if the account has a relay that this device is disconnected from or still
-     * loading.
-     */
-    isRelayUnread?: () => boolean;
-    /** Returns true if this device's event with this hash has yet to reach the relay. */
-    isUnsent?: (hash: string) => boolean;
-    /** Returns true while this new device has a kit's seed, and so has yet to take the account's keys. */
-    hasKitSeed?: () => boolean;
-    kitAtRelay?: (kit: Kit) => KitAtRelay;
-  };
 }
 
-/**
- * Returns a context that ignores suspension, so that a call that writes nothing also works on a
- * read-only restored device.
- */
+/** Returns a context in which a call that writes nothing also works while a restored device catches up. */
 export function readOnly<Context extends AccountContext>(context: Context): Context {
-  if (context.suspension() === undefined) return context;
-  return { ...context, signal: new AbortController().signal, suspension: () => undefined };
+  const { name, restoring } = context.standing();
+  if (restoring === undefined || name === "closed") return context;
+  const standing = (): DeviceStanding =>
+    standingOf({ ...context.records(), restoring: undefined, isClosed: false });
+  return { ...context, signal: new AbortController().signal, standing };
 }
 
 /**
@@ -110,7 +111,7 @@ export function respondTo<Params, Who extends Participants, Inputs, Result>(
   const { agent, signal, onError } = context;
   answerInvitations(agent, protocol, {
     answer: (invitation) =>
-      removalOf(context)?.remaining.includes(invitation.from) === true
+      context.standing().removal?.remaining.includes(invitation.from) === true
         ? undefined
         : respond(invitation),
     onError: (error) => signal.aborted || onError(error),

@@ -11,7 +11,6 @@ import type { KeyContext } from "./key-change/context.ts";
 import { ownersOfCard } from "./own-cards.ts";
 import { MEMBER } from "./refusal.ts";
 import { idsOf } from "./sharing.ts";
-import { membershipOf } from "./standing.ts";
 
 /** @param parts returns the device's current parts, which are built after its agent and replaced after a restore */
 export function keyHolderOf(
@@ -28,7 +27,7 @@ export function keyHolderOf(
     isRemoved: (participant) => {
       const names = new Set([participant, ...ownersOfCard(ledger, participant)]);
       // A device that was removed as lost, or replaced by a recovery, is still in its own constitution.
-      if (names.has(device.id) && membershipOf(parts()) === "removed") return true;
+      if (names.has(device.id) && parts().standing().membership === "removed") return true;
       const { former, members } = ledger.state.constitution;
       return idsOf(former).some((id) => names.has(id) && !idsOf(members).includes(id));
     },

@@ -12,6 +12,7 @@ import { voterIds } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
 import type { DueWork } from "./reconcile.ts";
 import { idsOf, liveMembers } from "./sharing.ts";
+import { ON_MEMBERS } from "./reconcile.ts";
 
 /** A requirement that `count` of the `devices` take part. */
 export interface Need {
@@ -79,6 +80,7 @@ export function reportOutdatedMembers(context: AccountContext): void {
   };
   reconciler.add({
     kind: "upgrade",
+    on: ON_MEMBERS,
     due: () =>
       outdatedAmong(ledger, idsOf(liveMembers(ledger)))
         .filter((id) => id !== device.id)

@@ -42,6 +42,7 @@ import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 import { isRecoveryKit } from "../../../runtime/account/kit.ts";
 import { neededShares } from "./kit-records/sealed-shares.ts";
+import { ON_MEMBERS } from "./reconcile.ts";
 
 /** The content of a note that records a package dealt to guardians. */
 interface GuardianRecord {
@@ -131,8 +132,12 @@ export class Packages {
       reconciler.wake();
     });
     onClose(signal, stop);
-    reconciler.add({ kind: "record", due: () => this.#dueRecords() });
-    reconciler.add({ kind: "erase", on: "all", due: () => this.#dueErasures() });
+    reconciler.add({ kind: "record", on: ON_MEMBERS, due: () => this.#dueRecords() });
+    reconciler.add({
+      kind: "erase",
+      on: [...ON_MEMBERS, "removed"],
+      due: () => this.#dueErasures(),
+    });
   }
 
   /**

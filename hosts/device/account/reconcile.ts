@@ -14,7 +14,7 @@ import { lossReports } from "../../../runtime/membership/loss.ts";
 import { backoff } from "../../../runtime/time/backoff.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { Membership } from "./standing.ts";
+import type { DeviceStanding, Standing } from "./standing.ts";
 
 /** Follow-up work that is not done yet, or a call that is waiting. @tier advanced */
 export interface PendingWork {
@@ -42,8 +42,8 @@ export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
 /** One kind of background work, as registered with `Reconciler.add`. */
 export interface FollowUp {
   readonly kind: string;
-  /** The devices that do this work, by their membership. By default, all but a removed one. */
-  readonly on?: readonly Membership[] | "all";
+  /** The standings in which this work runs. A device that is left behind or restoring must have a listed membership too. */
+  readonly on: readonly Standing[];
   /** Derives the work from the ledger and the device's storage. Called often: it must be cheap and change nothing. */
   readonly due: () => Awaitable<readonly DueWork[]>;
   /**
@@ -51,15 +51,34 @@ export interface FollowUp {
    * reconciler can set a timer.
    */
   readonly dueAt?: () => readonly number[];
+  /** Subscribes to further changes on which only this work depends. */
+  readonly watch?: Notifier["watch"];
+  /** The entries for `status().pending`, where the due work would be the wrong thing to show. */
+  readonly pending?: () => readonly PendingWork[];
+}
+
+// Work goes on while a device is left behind, since a stolen voter can announce a change that never happened.
+export const ON_VOTERS: readonly Standing[] = ["voter", "left-behind"];
+export const ON_MEMBERS: readonly Standing[] = [...ON_VOTERS, "guardian", "awaiting-recovery"];
+
+/** The reconciler as an account's operations use it. Their work, listeners and waits end with the account. */
+export interface AccountReconciler extends Pick<
+  Reconciler,
+  "add" | "show" | "shown" | "pending" | "wake" | "retry" | "watch"
+> {
+  /**
+   * Waits for a condition, checking it each time that the reconciler wakes.
+   * @returns false if the deadline comes first
+   * @throws ProtocolError `Aborted` if the signal fires or the device closes first
+   */
+  readonly until: (condition: () => Awaitable<boolean>, options?: WaitOptions) => Promise<boolean>;
 }
 
 interface ReconcilerOptions {
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly signal: AbortSignal;
-  /** Returns the error for waits to fail with while a restored device is read-only. */
-  readonly suspension: () => ProtocolError | undefined;
-  readonly membership: () => Membership;
+  readonly standing: () => DeviceStanding;
   readonly onError: (error: unknown) => void;
 }
 
@@ -69,6 +88,7 @@ interface WaitOptions {
 }
 
 interface RetryState {
+  readonly followUp: FollowUp;
   /**
    * The number of attempts at this follow-up work so far. Successful ones count too, so that work
    * that stays due backs off.
@@ -80,6 +100,8 @@ interface RetryState {
   error?: string;
 }
 
+type DueItem = DueWork & { readonly followUp: FollowUp };
+
 /** The exponential backoff between attempts, in epochs. */
 const RETRY = { first: 4, max: 86_400, factor: 4 };
 /**
@@ -90,7 +112,12 @@ const RETRY_AFTER_SKEW = { ...RETRY, max: 3600 };
 
 export class Reconciler {
   readonly #options: ReconcilerOptions;
-  readonly #followUps: FollowUp[] = [];
+  /** Each follow-up, with the next epoch at which time alone can make it start work. */
+  readonly #followUps = new Map<FollowUp, number>();
+  /** The follow-ups whose work must be derived again. */
+  readonly #stale = new Set<FollowUp>();
+  /** The follow-ups of the device's current account. */
+  #ofAccount: readonly FollowUp[] = [];
   readonly #attempts = new Map<string, RetryState>();
   readonly #changes = new Notifier();
   /** Calls back whenever the account's `pending` follow-up work may have changed. */
@@ -100,7 +127,6 @@ export class Reconciler {
    * ledger.
    */
   readonly #shown = new Set<() => PendingWork>();
-  #needsPass = false;
   #isDraining = false;
   #cancelTimer = (): void => undefined;
 
@@ -129,8 +155,57 @@ export class Reconciler {
   }
 
   add(followUp: FollowUp): void {
-    this.#followUps.push(followUp);
-    this.wake();
+    this.#followUps.set(followUp, Infinity);
+    followUp.watch?.(() => this.#schedule([followUp]));
+    this.#schedule([followUp]);
+  }
+
+  /**
+   * Returns the reconciler for the device's account, and drops the work of the account before it.
+   * @param stopped fires when the account closes or is suspended
+   */
+  forAccount(stopped: AbortSignal, standing: () => DeviceStanding): AccountReconciler {
+    const own: FollowUp[] = [];
+    for (const followUp of this.#ofAccount) this.#followUps.delete(followUp);
+    for (const [id, { followUp }] of this.#attempts)
+      if (!this.#followUps.has(followUp)) this.#attempts.delete(id);
+    this.#ofAccount = own;
+    const changes = new Notifier();
+    const unwatch = this.watch(() => changes.notify());
+    stopped.addEventListener("abort", () => {
+      unwatch();
+      changes.notify();
+    });
+    return {
+      add: (followUp) => {
+        own.push(followUp);
+        this.add(followUp);
+      },
+      show: (describe) => this.show(describe),
+      shown: () => this.shown(),
+      pending: () => this.pending(),
+      wake: () => this.wake(),
+      retry: () => this.retry(),
+      watch: changes.watch,
+      until: (condition, { deadline = Infinity, signal } = {}) => {
+        const check = (): Awaitable<boolean> => {
+          if (stopped.aborted) throw stoppedError(standing());
+          if (signal?.aborted === true)
+            throw aborted(
+              "Cancelled",
+              "the call was cancelled",
+              "Call it again if it is still wanted",
+            );
+          return condition();
+        };
+        const { time } = this.#options;
+        return waitUntil(check, {
+          watch: changes.watch,
+          deadline: { time, epoch: deadline },
+          signal,
+        });
+      },
+    };
   }
 
   /**
@@ -151,8 +226,12 @@ export class Reconciler {
    * automatically.
    */
   wake(): void {
+    this.#schedule(this.#followUps.keys());
+  }
+
+  #schedule(followUps: Iterable<FollowUp>): void {
     this.#changes.notify();
-    this.#needsPass = true;
+    for (const followUp of followUps) this.#stale.add(followUp);
     if (this.#isDraining) return;
     this.#isDraining = true;
     // Defer the pass, since the ledger may be in the middle of notifying its subscribers.
@@ -169,46 +248,18 @@ export class Reconciler {
   }
 
   /**
-   * Waits for a condition, checking it each time that the reconciler wakes.
-   * @returns false if the deadline comes first
-   * @throws ProtocolError `Aborted` if the signal fires or the device closes first
-   */
-  until(
-    condition: () => Awaitable<boolean>,
-    { deadline = Infinity, signal }: WaitOptions = {},
-  ): Promise<boolean> {
-    const { time, signal: closing } = this.#options;
-    const check = (): Awaitable<boolean> => {
-      if (closing.aborted)
-        throw (
-          this.#options.suspension() ??
-          aborted(
-            "Paused",
-            "the device was closed",
-            "Open it again: unfinished work then continues",
-          )
-        );
-      if (signal?.aborted === true)
-        throw aborted("Cancelled", "the call was cancelled", "Call it again if it is still wanted");
-      return condition();
-    };
-    return waitUntil(check, {
-      watch: this.#changes.watch,
-      deadline: { time, epoch: deadline },
-      signal,
-    });
-  }
-
-  /**
-   * Lists the account's follow-up work that is due, and the waits added with `show`, for
-   * `status()`.
+   * Lists the work that is due for the device's membership, also while it cannot run yet, and the
+   * waits added with `show`.
    */
   async pending(): Promise<readonly PendingWork[]> {
-    const due = [...(await this.#due())].map(([id, { kind, subject, waitingFor, obstacle }]) => {
+    const { membership } = this.#options.standing();
+    const own = [...this.#followUps.keys()].filter(({ on }) => on.includes(membership));
+    const due = await this.#due(own.filter(({ pending }) => pending === undefined));
+    const listed = [...due].map(([id, { followUp, subject, waitingFor, obstacle }]) => {
       const error = obstacle?.message ?? this.#attempts.get(id)?.error;
-      return { kind, subject, waitingFor, ...present({ error }) };
+      return { kind: followUp.kind, subject, waitingFor, ...present({ error }) };
     });
-    return [...due, ...this.shown()];
+    return [...listed, ...this.shown(), ...own.flatMap(({ pending }) => pending?.() ?? [])];
   }
 
   /** Lists the waits added with `show`. */
@@ -216,59 +267,66 @@ export class Reconciler {
     return [...this.#shown].map((describe) => describe());
   }
 
-  #ownFollowUps(): readonly FollowUp[] {
-    const membership = this.#options.membership();
-    return this.#followUps.filter(({ on }) =>
-      on === undefined ? membership !== "removed" : on === "all" || on.includes(membership),
-    );
-  }
-
-  async #due(): Promise<ReadonlyMap<string, DueWork & { readonly kind: string }>> {
-    const all = new Map<string, DueWork & { readonly kind: string }>();
-    for (const { kind, due } of this.#ownFollowUps()) {
+  async #due(followUps: readonly FollowUp[]): Promise<ReadonlyMap<string, DueItem>> {
+    const all = new Map<string, DueItem>();
+    for (const followUp of followUps) {
       try {
-        for (const work of await due()) all.set(`${kind} ${work.subject}`, { ...work, kind });
+        for (const work of await followUp.due())
+          all.set(`${followUp.kind} ${work.subject}`, { ...work, followUp });
       } catch (error) {
-        this.#report(error);
+        this.#report(error, followUp);
       }
     }
     return all;
   }
 
-  /**
-   * Finds and starts the due follow-up work, and repeats that if a wake-up has arrived meanwhile.
-   */
+  /** Derives and starts the work of the stale follow-ups, until none is stale. */
   async #drain(): Promise<void> {
-    const { signal } = this.#options;
-    while (this.#needsPass && !signal.aborted) {
-      this.#needsPass = false;
-      const due = await this.#due();
-      this.#start(due);
+    const { signal, standing } = this.#options;
+    while (this.#stale.size > 0 && !signal.aborted) {
+      const pass = [...this.#followUps.keys()].filter((followUp) => this.#stale.has(followUp));
+      this.#stale.clear();
+      const before = standing();
+      const due = await this.#due(pass.filter((followUp) => runsIn(before, followUp)));
+      if (signal.aborted) break;
+      // Work that was derived from a state that has changed meanwhile must not start.
+      const isCurrent = (one: FollowUp): boolean =>
+        this.#followUps.has(one) && !this.#stale.has(one);
+      const after = standing();
+      for (const followUp of pass.filter(isCurrent)) this.#start(followUp, due, after);
+      this.#setTimer();
     }
     this.#isDraining = false;
   }
 
-  /**
-   * Starts each due item that is neither running nor backing off, and sets a timer for the next.
-   * Does nothing if the state changed while `due` was being computed.
-   */
-  #start(due: ReadonlyMap<string, DueWork>): void {
-    const { time, signal } = this.#options;
-    if (this.#needsPass || signal.aborted) return;
-    for (const [id, { isRunning }] of this.#attempts) {
-      if (!isRunning && !due.has(id)) this.#attempts.delete(id);
-    }
-    const timed = this.#ownFollowUps().flatMap(({ dueAt }) => dueAt?.() ?? []);
-    let next = Math.min(...timed.filter((epoch) => epoch > time.epoch()));
-    for (const [id, { run }] of due) {
-      const attempts = this.#attempts.get(id) ?? { count: 0, isRunning: false, retryAt: 0 };
-      if (run === undefined || attempts.isRunning) continue;
+  /** Starts each due item of the follow-up that is neither running nor backing off. */
+  #start(followUp: FollowUp, due: ReadonlyMap<string, DueItem>, standing: DeviceStanding): void {
+    const now = this.#options.time.epoch();
+    for (const [id, attempts] of this.#attempts)
+      if (attempts.followUp === followUp && !attempts.isRunning && !due.has(id))
+        this.#attempts.delete(id);
+    const mayRun = runsIn(standing, followUp);
+    const timed = mayRun ? (followUp.dueAt?.() ?? []) : [];
+    let next = Math.min(...timed.filter((epoch) => epoch > now));
+    for (const [id, { run, followUp: owner }] of mayRun ? due : []) {
+      const attempts = this.#attempts.get(id) ?? {
+        followUp,
+        count: 0,
+        isRunning: false,
+        retryAt: 0,
+      };
+      if (owner !== followUp || run === undefined || attempts.isRunning) continue;
       this.#attempts.set(id, attempts);
-      if (attempts.retryAt > time.epoch()) next = Math.min(next, attempts.retryAt);
+      if (attempts.retryAt > now) next = Math.min(next, attempts.retryAt);
       else void this.#attempt(run, attempts);
     }
+    this.#followUps.set(followUp, next);
+  }
+
+  #setTimer(): void {
+    const next = Math.min(...this.#followUps.values());
     this.#cancelTimer();
-    if (next < Infinity) this.#cancelTimer = time.at(next, () => this.wake());
+    if (next < Infinity) this.#cancelTimer = this.#options.time.at(next, () => this.wake());
   }
 
   async #attempt(run: () => Promise<unknown>, attempts: RetryState): Promise<void> {
@@ -283,7 +341,7 @@ export class Reconciler {
       // Refusals and timeouts are expected and already appear in `pending`, so only other errors go
       // to `onError`.
       const isExpected = error instanceof ProtocolError && error.code !== "Storage";
-      if (!isExpected) this.#report(error);
+      if (!isExpected) this.#report(error, attempts.followUp);
     }
     const delay = backoff(attempts.count++, retry);
     attempts.retryAt = this.#options.time.epoch() + delay;
@@ -291,9 +349,28 @@ export class Reconciler {
     this.wake();
   }
 
-  #report(error: unknown): void {
-    if (!this.#options.signal.aborted) this.#options.onError(error);
+  /** Work fails as a matter of course once the device has closed or become read-only. */
+  #report(error: unknown, followUp: FollowUp): void {
+    const { standing, onError } = this.#options;
+    const { name, restoring } = standing();
+    const isStopped =
+      name === "closed" || (restoring !== undefined && !followUp.on.includes("restoring"));
+    if (!isStopped && this.#followUps.has(followUp)) onError(error);
   }
+}
+
+function runsIn({ name, membership, restoring }: DeviceStanding, { on }: FollowUp): boolean {
+  const mayWrite = restoring === undefined || on.includes("restoring");
+  return mayWrite && on.includes(name) && on.includes(membership);
+}
+
+function stoppedError({ name, restoring }: DeviceStanding): ProtocolError {
+  if (restoring !== undefined && name !== "closed") return restoring.error;
+  return aborted(
+    "Paused",
+    "the device was closed",
+    "Open it again: unfinished work then continues",
+  );
 }
 
 function aborted(reason: "Paused" | "Cancelled", what: string, todo: string): ProtocolError {

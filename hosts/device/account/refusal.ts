@@ -6,7 +6,6 @@ import { WORDS_STOLEN, kitOr, repeatRecovery } from "./advice.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { guardiansOf, idsOf } from "./sharing.ts";
-import { membershipOf, removalOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 
 /** The standings for a call that needs the help or the votes of other devices. */
@@ -28,7 +27,7 @@ export function partnersAmong(
   context: AccountContext,
   members: readonly string[],
 ): readonly string[] {
-  const removal = removalOf(context);
+  const { removal } = context.standing();
   if (removal === undefined || removal.by === "vote") return [];
   return members.filter((id) => !removal.remaining.includes(id));
 }
@@ -39,7 +38,7 @@ export function ifStillTogether(
   members: readonly string[],
   count: number = new Set(members).size,
 ): readonly Standing[] {
-  if ((removalOf(context)?.by ?? "vote") === "vote") return [];
+  if ((context.standing().removal?.by ?? "vote") === "vote") return [];
   const partners = partnersAmong(context, members);
   const together = onlineMembers(context).filter((id) => partners.includes(id));
   return together.length >= count ? ["removed"] : [];
@@ -55,16 +54,15 @@ export function requireStanding(
   name: string,
   allowed: readonly Standing[] = VOTER,
 ): void {
-  const standing = standingOf(context);
+  const { name: standing, restoring, missedChange } = context.standing();
   if (standing === "closed") throw closedError(context, name);
   const refusal = standing === "restoring" ? undefined : refusalOf(context, name, allowed);
   if (refusal !== undefined) throw refusal;
-  const suspension = context.suspension();
-  if (suspension === undefined) return;
+  if (restoring === undefined) return;
+  if (missedChange === undefined) throw restoring.error;
   // A backup that has missed a change of members cannot catch up without following it.
-  const { what, where } = suspension;
-  const todo = context.missedChange()?.todo;
-  throw todo === undefined ? suspension : new ProtocolError({ code: "Storage", what, todo, where });
+  const { what, where } = restoring.error;
+  throw new ProtocolError({ code: "Storage", what, todo: missedChange.todo, where });
 }
 
 export function closedError({ device }: AccountContext, name: string): ProtocolError {
@@ -90,7 +88,7 @@ export async function whileMember<Result>(
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const removal = new AbortController();
-  const isRemoved = (): boolean => membershipOf(context) === "removed";
+  const isRemoved = (): boolean => context.standing().membership === "removed";
   // A call that has started on a removed device needs none of the remaining voters.
   const stop = isRemoved()
     ? undefined
@@ -136,16 +134,15 @@ interface Obstacle {
 function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obstacle | undefined {
   const { ledger, device } = context;
   const voters = idsOf(ledger.state.constitution.voters);
-  const membership = membershipOf(context);
+  const { name, membership, removal, missedChange } = context.standing();
   if (allowed.includes(membership)) {
     // A stolen voter can announce a change that never happened. It must not be able to stop the
     // honest devices that still reach each other.
     const hasOtherVoter = (): boolean =>
       onlineMembers(context).some((id) => id !== device.id && voters.includes(id));
-    const isRuledOut = standingOf(context) === "left-behind" && !allowed.includes("left-behind");
-    return isRuledOut && !hasOtherVoter() ? context.missedChange() : undefined;
+    const isRuledOut = name === "left-behind" && !allowed.includes("left-behind");
+    return isRuledOut && !hasOtherVoter() ? missedChange : undefined;
   }
-  const removal = removalOf(context);
   const guardians = guardiansOf(ledger);
   const elsewhere = allowed.includes("voter")
     ? `Use one of the account's devices: ${(removal?.remaining ?? voters).join(", ")}`
@@ -164,9 +161,10 @@ function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obst
         todo: `Wait for its recovery, which status().recoveries shows. If that has failed, ${repeatRecovery(ledger)}`,
       };
     case "removed": {
-      const recovery = `by a recovery to ${context.replacement()?.add.join(", ")}`;
+      const replacement = removal?.by === "recovery" ? removal.recovery : undefined;
+      const recovery = `by a recovery to ${replacement?.add.join(", ")}`;
       const how = { vote: "from the account", loss: "as lost", recovery }[removal?.by ?? "vote"];
-      const remedy = isKitId(ledger.state.constitution, context.replacement()?.sponsor ?? "")
+      const remedy = isKitId(ledger.state.constitution, replacement?.sponsor ?? "")
         ? WORDS_STOLEN
         : kitOr(context, "contact the guardians", removal?.remaining);
       const alarm = removal?.by === "vote" ? "" : `. If you did not ask for that, ${remedy}`;

@@ -5,7 +5,6 @@ import type { Call, CallOptions } from "./calls.ts";
 import { readOnly } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { MEMBER, ifStillTogether, partnersAmong } from "./refusal.ts";
-import { membershipOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 
 /** Epochs to wait for the votes on a key package that this device has just helped to make. */
@@ -30,14 +29,14 @@ export async function termsFor(
   const { members = [], threshold = 1 } = share?.publicPackage ?? {};
   const isTogether = (): boolean => ifStillTogether(context, members, threshold).length > 0;
   const mayBeTogether = partnersAmong(context, members).length >= threshold;
-  if (threshold > 1 && (mayBeTogether || standingOf(context) === "left-behind"))
-    await context.hooks.untilConnected?.(isTogether, signal);
+  if (threshold > 1 && (mayBeTogether || context.standing().name === "left-behind"))
+    await context.home.untilConnected(isTogether, signal);
   const together = ifStillTogether(context, members, threshold);
   if (share !== undefined && threshold === 1)
     return { context: readOnly(context), allowed: [...MEMBER, "left-behind", ...together] };
   // A new device gets its vote moments after its share, and `ownShare` waits for that.
   const isAboutToVote =
-    membershipOf(context) === "awaiting-recovery" &&
+    context.standing().membership === "awaiting-recovery" &&
     (await context.shares.latest(keyset)) !== undefined;
   return { context, allowed: [isAboutToVote ? "awaiting-recovery" : "voter", ...together] };
 }

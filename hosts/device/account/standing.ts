@@ -5,14 +5,27 @@
  * ledger and the relay channel go by that constitution, so that the device can still veto.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
-import type { Constitution, Ledger } from "../../../runtime/index.ts";
-import { lossesIn } from "../../../runtime/membership/loss.ts";
+import type { Constitution } from "../../../runtime/index.ts";
 import { idsOf } from "./sharing.ts";
 
 /** The part of a standing that follows from the ledger alone. */
 export type Membership = "voter" | "guardian" | "awaiting-recovery" | "removed";
 
 export type Standing = Membership | "restoring" | "left-behind" | "closed";
+
+/**
+ * The condition that a restored device is waiting for before it may write: a connection to the
+ * `relay`, the end of the quiet period (`events`), `another-device` to supply a key or expired
+ * events, or the closing of another running copy of itself (`copy-closed`).
+ */
+export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
+
+/** The state of a device that was restored from a backup, and is read-only until it has caught up. */
+export interface Restoring {
+  readonly need: RestoreNeed;
+  /** The error for a refused write. */
+  readonly error: ProtocolError;
+}
 
 /** The ids of a recovery's sponsor, and of the devices that it adds and removes. */
 interface Replacement {
@@ -21,66 +34,79 @@ interface Replacement {
   readonly remove: readonly string[];
 }
 
-export interface OwnRecords {
-  readonly ledger: Ledger;
-  readonly device: { readonly id: string };
-  /** Returns the authentic recovery that has removed this device, if there is one. */
-  readonly replacement: () => Replacement | undefined;
-  /** Fires when the device closes or is suspended. */
-  readonly signal: AbortSignal;
+/** What only a device's folder and its relay can tell. */
+export interface LocalRecords {
+  readonly restoring: Restoring | undefined;
+  /** True if a restore was recognised since the device opened, also after it has caught up. */
+  readonly wasRestored: boolean;
   /**
-   * Returns an error while this device is *suspended*: restored from a backup, and read-only until
-   * it has caught up. The error says what the device is waiting for.
+   * Present if the account has adopted a change of members that this device cannot follow by
+   * itself. The error says how to follow it.
    */
-  readonly suspension: () => ProtocolError | undefined;
-  /**
-   * Returns an error if the account has adopted a change of members that this device cannot follow
-   * by itself. The error says how to follow it.
-   */
-  readonly missedChange: () => ProtocolError | undefined;
+  readonly missedChange: ProtocolError | undefined;
 }
 
-export interface Removal {
-  /** A manual override counts as a `vote`, since the device has adopted either one. */
-  readonly by: "vote" | "loss" | "recovery";
+export interface OwnRecords extends LocalRecords {
+  readonly device: string;
+  readonly constitution: Constitution;
+  /** The constitutions that the two survivors of a loss have signed, and this device has not adopted. */
+  readonly afterLosses: readonly Constitution[];
+  /** The authentic recovery that has removed this device. */
+  readonly replacement: Replacement | undefined;
+  readonly isClosed: boolean;
+}
+
+export type Removal = {
   /** The ids of the voters that the removal has left. */
   readonly remaining: readonly string[];
+} & (
+  | {
+      /** A manual override counts as a `vote`, since the device has adopted either one. */
+      readonly by: "vote" | "loss";
+    }
+  | { readonly by: "recovery"; readonly recovery: Replacement }
+);
+
+/** A standing with its grounds, several of which can hold at once. `name` is the one that prevails. */
+export interface DeviceStanding extends Pick<LocalRecords, "restoring" | "missedChange"> {
+  readonly name: Standing;
+  /** The standing that the device has once it is open and up to date. */
+  readonly membership: Membership;
+  readonly removal: Removal | undefined;
 }
 
-export function standingOf(own: OwnRecords): Standing {
-  const isRestoring = own.suspension() !== undefined;
-  if (own.signal.aborted && !isRestoring) return "closed";
-  const membership = membershipOf(own);
+export function standingOf(own: OwnRecords): DeviceStanding {
+  const removal = removalOf(own);
+  const membership = removal === undefined ? seatOf(own) : "removed";
+  // The account has never had the new device of a failed recovery, so it has missed nothing.
+  const isStranger = membership === "awaiting-recovery" && !own.wasRestored;
+  const missedChange = isStranger ? undefined : own.missedChange;
+  const grounds = { membership, removal, restoring: own.restoring, missedChange };
+  if (own.isClosed) return { ...grounds, name: "closed" };
   // Neither catching up nor adopting a roster would help a removed device.
-  if (membership === "removed") return membership;
-  if (isRestoring) return "restoring";
-  return own.missedChange() === undefined ? membership : "left-behind";
+  if (membership === "removed") return { ...grounds, name: membership };
+  if (own.restoring !== undefined) return { ...grounds, name: "restoring" };
+  return { ...grounds, name: missedChange === undefined ? membership : "left-behind" };
 }
 
-/** Returns the standing that the device has once it is open and up to date. */
-export function membershipOf(own: OwnRecords): Membership {
-  if (removalOf(own) !== undefined) return "removed";
-  const { state } = own.ledger;
-  if (state.member(own.device.id)?.kind === "guardian") return "guardian";
-  return idsOf(state.constitution.voters).includes(own.device.id) ? "voter" : "awaiting-recovery";
+function seatOf({ device, constitution }: OwnRecords): Membership {
+  if (constitution.members.find(({ id }) => id === device)?.kind === "guardian") return "guardian";
+  return idsOf(constitution.voters).includes(device) ? "voter" : "awaiting-recovery";
 }
 
 /**
- * Returns how this device was removed, if it was. A removal as lost is not final: it ends if the
- * device adopts a recovery or an override that removes the two reporters instead.
+ * A removal as lost is not final: it ends if the device adopts a recovery or an override that
+ * removes the two reporters instead.
  */
-export function removalOf({ ledger, device, replacement }: OwnRecords): Removal | undefined {
-  const omitsDevice = ({ members }: Constitution): boolean => !idsOf(members).includes(device.id);
-  const { constitution } = ledger.state;
+function removalOf(own: OwnRecords): Removal | undefined {
+  const { constitution, replacement: recovery } = own;
+  const omitsDevice = ({ members }: Constitution): boolean => !idsOf(members).includes(own.device);
   const voters = idsOf(constitution.voters);
   if (omitsDevice(constitution)) return { by: "vote", remaining: voters };
-  const recovery = replacement();
   if (recovery !== undefined) {
     const kept = voters.filter((id) => !recovery.remove.includes(id));
-    return { by: "recovery", remaining: [...kept, ...recovery.add].toSorted() };
+    return { by: "recovery", recovery, remaining: [...kept, ...recovery.add].toSorted() };
   }
-  const next = lossesIn(ledger)
-    .flatMap(({ outcome }) => outcome?.constitution ?? [])
-    .find(omitsDevice);
+  const next = own.afterLosses.find(omitsDevice);
   return next && { by: "loss", remaining: idsOf(next.voters) };
 }

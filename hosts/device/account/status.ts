@@ -22,7 +22,6 @@ import { pendingProposals, pendingSessions } from "./pending-calls.ts";
 import type { Entrusting } from "./operations/entrust.ts";
 import { voterIds } from "./calls.ts";
 import { separatedSince, switchesOf } from "./recovery-set/relay-switches.ts";
-import { membershipOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 import { reportKits } from "./kits/status.ts";
 import type { KitStatus } from "./kits/status.ts";
@@ -127,7 +126,7 @@ export async function statusOf(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
   const report = await reportKits(context, rewrap.keys);
-  const isMember = membershipOf(context) !== "removed";
+  const isMember = context.standing().membership !== "removed";
   const attempts = recoveryStatus(context);
   const open = attempts.filter(({ state }) => state === "open");
   // A removed device has no work left, except its own calls and the delivery of a veto.
@@ -174,7 +173,7 @@ export async function statusOf(
     ...present({ behindSince: recoverySet.behindSince(id) ?? entrusting.neededSince(id) }),
   }));
   return {
-    standing: standingOf(context),
+    standing: context.standing().name,
     keys: keys.map((key) => ({
       ...key,
       recoverable: key.recoverable || (isUpToDate && report.keysets.includes(key.keyset)),
@@ -265,10 +264,10 @@ function vetoObstacle(
   context: KeyContext,
   { session, sponsor }: Pick<RecoveryStatus, "session" | "sponsor">,
 ): string | undefined {
-  const { ledger, device, hooks, recoverySet } = context;
+  const { ledger, device, home, recoverySet } = context;
   const vetoes = ledger.events({ session, step: abortedStep("owner"), authors: [device.id] });
   if (vetoes.length === 0) return undefined;
-  if (vetoes.some(({ hash }) => hooks.isUnsent?.(hash) === true))
+  if (vetoes.some(({ hash }) => home.isUnsent(hash)))
     return "This device's veto has not reached the guardians' relay. Keep it open, and connect it to that relay";
   // A guardian can acknowledge this device's change of relay only after following it.
   const isApart =

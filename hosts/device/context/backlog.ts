@@ -9,7 +9,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Backlog, BacklogScope } from "../../../runtime/wait/backlog.ts";
 import { FRESH_MS, RelayBacklog } from "../network/backlog.ts";
 import type { DeviceNetwork } from "../network/network.ts";
-import type { RelayConnection } from "../network/relay.ts";
+import type { RelayConnection } from "../network/account-relay.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 
 /**

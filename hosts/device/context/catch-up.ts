@@ -9,13 +9,7 @@ import type { Ledger, SignedEvent, TimeSource } from "../../../runtime/index.ts"
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
 import type { Advised } from "../account/advice.ts";
-
-/**
- * The condition that a restored device is waiting for before it may write: a connection to the
- * `relay`, the end of the quiet period (`events`), `another-device` to supply a key or expired
- * events, or the closing of another running copy of itself (`copy-closed`).
- */
-export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
+import type { RestoreNeed, Restoring } from "../account/standing.ts";
 
 /**
  * The epochs without an old event after which a restored device counts as caught up. The longer
@@ -48,7 +42,7 @@ interface CatchUpOptions {
 export class CatchUp {
   readonly #options: CatchUpOptions;
   readonly #start: number;
-  #need: RestoreNeed = "events";
+  #restoring: Restoring;
   /**
    * Epochs since the last old event arrived. It is counted by timer ticks, so that time spent
    * suspended does not count.
@@ -60,11 +54,12 @@ export class CatchUp {
   constructor(options: CatchUpOptions) {
     this.#options = options;
     this.#start = options.time.epoch();
+    this.#restoring = this.#waitingFor("events");
     this.#cancelTimer = options.time.at(this.#start + 1, () => this.#tick());
   }
 
-  get need(): RestoreNeed {
-    return this.#need;
+  get restoring(): Restoring {
+    return this.#restoring;
   }
 
   /**
@@ -87,24 +82,21 @@ export class CatchUp {
     this.#cancelTimer();
   }
 
-  /** Returns the error for a refused write, which says what the device is waiting for. */
-  error(): ProtocolError {
-    const [reason, todo] = explanations({ ledger: this.#options.ledger, hooks: {} })[this.#need];
+  #waitingFor(need: RestoreNeed): Restoring {
+    const { ledger, device } = this.#options;
+    // The device knows nothing yet of what the relay holds for a kit.
+    const [reason, todo] = explanations({ ledger, home: { kitAtRelay: () => "unsent" } })[need];
     const what = `this device runs from a copied or restored folder, and is read-only ${reason}`;
-    return new ProtocolError({
-      code: "Storage",
-      what,
-      todo,
-      where: { device: this.#options.device },
-    });
+    return { need, error: new ProtocolError({ code: "Storage", what, todo, where: { device } }) };
   }
 
   #tick(): void {
     const { time, channel, onChange, onDone } = this.#options;
     const state = channel();
     this.#epochsSinceCopySeen += 1;
-    this.#need = this.#epochsSinceCopySeen <= COPY_INTERVAL ? "copy-closed" : NEEDS[state];
-    this.#quietEpochs = this.#need === "events" && state !== "loading" ? this.#quietEpochs + 1 : 0;
+    const need = this.#epochsSinceCopySeen <= COPY_INTERVAL ? "copy-closed" : NEEDS[state];
+    this.#restoring = this.#waitingFor(need);
+    this.#quietEpochs = need === "events" && state !== "loading" ? this.#quietEpochs + 1 : 0;
     this.#cancelTimer = time.at(time.epoch() + 1, () => this.#tick());
     if (this.#quietEpochs < (state === "loaded" ? QUIET_EPOCHS : QUIET_EPOCHS_IF_EMPTY))
       return onChange();

@@ -1,14 +1,14 @@
 /** Schedules one task, coalescing a burst of requests into a single run. */
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 export class Alarm {
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #task: () => void;
   #cancelSoon: (() => void) | undefined;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #isClosed = false;
 
-  constructor(open: OpenDevice, task: () => void) {
+  constructor(open: DeviceContext, task: () => void) {
     this.#open = open;
     this.#task = task;
   }

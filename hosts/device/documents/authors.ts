@@ -11,15 +11,14 @@
  */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../runtime/index.ts";
-import { partsOf } from "../account/device.ts";
 import { readRecords } from "../account/secret-records.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { TAG_BYTES, fenceTag, fenceTest } from "./fences.ts";
 import type { LogPosition } from "./journal.ts";
 
 export interface AuthorsOptions {
-  readonly open: OpenDevice;
+  readonly open: DeviceContext;
   readonly key: DataKey;
   /**
    * The saved read position in the document log, with the fences (removal markers) seen so far.
@@ -49,8 +48,8 @@ const VOTES_WAIT_EPOCHS = 15;
  * Returns true if a device has moved all valid changes out of this data key's log. Devices that
  * join later can then distrust a removed author without having seen its fence.
  */
-export function isRetired({ account }: OpenDevice, key: DataKey): boolean {
-  const notes = readRecords(partsOf(account), "RetiredLog");
+export function isRetired({ account }: DeviceContext, key: DataKey): boolean {
+  const notes = readRecords(account, "RetiredLog");
   return notes.some(({ id }) => id === key.id);
 }
 

@@ -5,19 +5,18 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
-import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { voterIds } from "../account/calls.ts";
 import type { Leaving } from "../account/context.ts";
-import { partsOf } from "../account/device.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import { SECRETS_SESSION, secretNotes } from "../account/secret-records.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { postFences } from "./fences.ts";
 import { relaysToRead } from "./former-logs.ts";
 import { hasJournal } from "./journal.ts";
 import { DocumentSync } from "./sync.ts";
 import { uncopiedRelays } from "./uncopied-relays.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 
 /** Epochs for which an edit must stay unsent before it appears in the account's status. */
 const SHOW_UNSENT_AFTER_EPOCHS = 2;
@@ -33,18 +32,15 @@ interface SyncStatus {
   readonly isAtRisk: boolean;
 }
 
-const custodies = new WeakMap<OpenDevice, DocumentCustody>();
-
-export function documentCustody(open: OpenDevice): DocumentCustody {
-  return getOrMake(custodies, open, () => new DocumentCustody(open));
-}
-
 /**
  * Owns a device's document sync: starts it on demand, reports its state in `Home.status`, and sends
  * unsent changes before the device is removed.
  */
 export class DocumentCustody {
-  readonly #open: OpenDevice;
+  readonly #changes = new Notifier();
+  /** Calls back when `status` has changed. */
+  readonly watch: Notifier["watch"] = this.#changes.watch;
+  readonly #open: DeviceContext;
   #sync: DocumentSync | undefined;
   #syncStatus: SyncStatus = { pending: [], isAtRisk: false };
   /** True once syncing has failed to start, so that `#tryStarting` does not try again. */
@@ -55,7 +51,7 @@ export class DocumentCustody {
    */
   #showAt: number | undefined;
 
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext) {
     this.#open = open;
   }
 
@@ -84,15 +80,15 @@ export class DocumentCustody {
    * Starts posting fences (the markers that shut removed devices out of the document logs), and
    * starts syncing as soon as there is something to sync. Call it once, when the device opens.
    */
-  watch(): void {
+  resume(): void {
     const open = this.#open;
     const { disk } = open.storage;
     const startIfRelaysToRead = (): void => {
-      if (this.#sync !== undefined || open.isClosed || open.membership !== "voter") return;
+      if (this.#sync !== undefined || open.isClosed || open.standing().membership !== "voter")
+        return;
       if (relaysToRead(open).length > 0) this.#tryStarting();
     };
     postFences(open);
-    open.beforeLeaving = (leaving) => this.beforeLeaving(leaving);
     open.watch(startIfRelaysToRead);
     const stop = open.ledger.subscribe(
       (event) => secretNotes.UncopiedRelay.matches(event) && open.notify(),
@@ -158,7 +154,7 @@ export class DocumentCustody {
     const open = this.#open;
     const sync = this.#sync;
     if (sync === undefined) return;
-    const hide = partsOf(open.account).reconciler.show(() => ({
+    const hide = open.reconciler.show(() => ({
       kind: "call",
       subject: "sending documents before this device is removed",
       waitingFor: [open.device.id],
@@ -255,6 +251,6 @@ export class DocumentCustody {
   #setStatus(pending: readonly PendingWork[], isAtRisk: boolean = false): void {
     const before = JSON.stringify(this.#syncStatus);
     this.#syncStatus = { pending, isAtRisk };
-    if (JSON.stringify(this.#syncStatus) !== before) this.#open.activity.notify();
+    if (JSON.stringify(this.#syncStatus) !== before) this.#changes.notify();
   }
 }

@@ -7,10 +7,9 @@
  */
 import { equalBytes, joinBytes, toHex } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
-import { partsOf } from "../account/device.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
 import type { LogClient } from "../../wire/log-client.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 /** The length of each tag in a fence. */
 export const TAG_BYTES = 16;
@@ -47,14 +46,14 @@ export function fenceTest(key: DataKey): (message: Uint8Array) => boolean {
  * key's document log. It does so after each removal, and again on each connection in case the relay
  * lacks it. The relay stores equal messages once, so the first fence keeps its position.
  */
-export function postFences(open: OpenDevice): void {
+export function postFences(open: DeviceContext): void {
   const posted = new Set<string>();
   let watchedClient: LogClient | undefined;
   let cancelRetry: (() => void) | undefined;
   const post = async (): Promise<void> => {
     const { former } = open.ledger.state.constitution;
     const removed = former.filter(({ kind }) => kind === "device").map(({ id }) => id);
-    const keys = partsOf(open.account).dataKeys;
+    const keys = open.account.dataKeys;
     const logs = open.relay?.client.logs?.();
     if (removed.length === 0 || open.isClosed || logs?.isConnected() !== true) return;
     if (logs !== watchedClient) {

@@ -5,7 +5,7 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { FormerVisit } from "./former-visit.ts";
 import type { VisitOptions } from "./former-visit.ts";
 import type { DocumentLog } from "./log.ts";
@@ -16,7 +16,7 @@ import { republishUncopied, noteFetched, uncopiedRelays } from "./uncopied-relay
  * `UncopiedRelay` record on the ledger tells all members of an incomplete copy, and only such a
  * relay has an `id`. This device also keeps a local list of every relay that it has left.
  */
-export function relaysToRead(open: OpenDevice): readonly FormerVisit["relay"][] {
+export function relaysToRead(open: DeviceContext): readonly FormerVisit["relay"][] {
   const uncopied = uncopiedRelays(open);
   const left = open.storage.formerRelays.except(open.relay?.place().url);
   return [...uncopied, ...left.filter(({ url }) => uncopied.every((one) => one.url !== url))];
@@ -93,7 +93,7 @@ export class FormerLogs {
   forgetRead(isSent: () => boolean): void {
     const { open } = this.#options;
     // A restored device may not write to the ledger while it catches up.
-    const mayWrite = open.catchUp === undefined && !open.isClosed;
+    const mayWrite = open.standing().restoring === undefined && !open.isClosed;
     if (mayWrite && this.#visits.size > 0) republishUncopied(open);
     for (const visit of this.#all) {
       const { relay, all, isAtEnd, isGone } = visit;

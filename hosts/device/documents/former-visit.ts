@@ -4,7 +4,7 @@
  */
 import type { NegotiatedClient } from "../../wire/log-client.ts";
 import type { FormerRelay } from "../disk/former-relays.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import type { Positions } from "./journal.ts";
 import type { KeyRing } from "./key-ring.ts";
 import type { DocumentLibrary } from "./library.ts";
@@ -22,7 +22,7 @@ const LAST_WAIT = 600;
 const GONE_AFTER = 30 * 86_400;
 
 export interface VisitOptions {
-  readonly open: OpenDevice;
+  readonly open: DeviceContext;
   /** The device's local copy of the documents, to which the fetched changes are added. */
   readonly library: DocumentLibrary;
   readonly keys: KeyRing;

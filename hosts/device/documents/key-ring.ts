@@ -10,10 +10,9 @@ import type { KeyContext } from "../account/key-change/context.ts";
 import type { Escrow } from "../account/secrets/escrow.ts";
 import { dueSharing, isLost } from "../account/key-change/targets.ts";
 import { voterIds } from "../account/calls.ts";
-import { partsOf } from "../account/device.ts";
 import { SECRETS_SESSION, readRecords } from "../account/secret-records.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { idsOfUsedLogs } from "./log-use.ts";
 import { idsOf, liveMembers } from "../account/sharing.ts";
 
@@ -38,7 +37,7 @@ export class KeyRing {
    */
   lostIds: readonly string[] = [];
   readonly close: () => void;
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #wake: (epoch?: number) => void;
   /**
    * The number of loads of the data keys started, so that a load can tell that a later one has
@@ -62,7 +61,7 @@ export class KeyRing {
   #interimAt: number | undefined;
 
   /** @param wake schedules a sync step, at once or in the given epoch */
-  constructor(open: OpenDevice, wake: (epoch?: number) => void) {
+  constructor(open: DeviceContext, wake: (epoch?: number) => void) {
     this.#open = open;
     this.#wake = wake;
     const load = (): void => {
@@ -104,8 +103,7 @@ export class KeyRing {
   get isAwaited(): boolean {
     // The last load of the keys may predate a new key's announcement, as when a new device reads
     // the whole ledger and its own empty log at once.
-    if (readRecords(partsOf(this.#open.account), "NewDataKey").length > this.#announcedCount)
-      return true;
+    if (readRecords(this.#open.account, "NewDataKey").length > this.#announcedCount) return true;
     const due = this.#missingSince + MISSING_KEY_WAIT_EPOCHS;
     if (this.#missingIds === "" || this.#open.time.epoch() >= due) return false;
     this.#wake(due);
@@ -123,9 +121,7 @@ export class KeyRing {
     if (time.epoch() >= (this.#interimAt ??= time.epoch() + FIRST_KEY_WAIT_EPOCHS)) {
       this.#interimAt = time.epoch() + MISSING_KEY_WAIT_EPOCHS;
       // Ignore a failure, since the account already reports a full disk or a restored folder.
-      partsOf(account)
-        .rewrap.currentKey()
-        .catch(() => undefined);
+      account.rewrap.currentKey().catch(() => undefined);
     }
     this.#wake(this.#interimAt);
   }
@@ -136,7 +132,7 @@ export class KeyRing {
    * documents to one.
    */
   #usableIds(): readonly string[] {
-    const { dataKeys } = partsOf(this.#open.account);
+    const { dataKeys } = this.#open.account;
     const hasOnlyInterim =
       this.all.length > 0 && this.all.every((key) => dataKeys.kindOf(key) === "interim");
     return dataKeys.currentIds(hasOnlyInterim ? "interim" : "regular");
@@ -149,9 +145,9 @@ export class KeyRing {
   async #load(): Promise<void> {
     const { account, time, ledger, device } = this.#open;
     const load = (this.#loads += 1);
-    this.all = await partsOf(account).dataKeys.all();
+    this.all = await account.dataKeys.all();
     this.currentIds = this.#usableIds();
-    const context = partsOf(account);
+    const context = account;
     const held = new Set(this.all.map(({ id }) => id));
     const voters = voterIds(context);
     const announced = readRecords(context, "NewDataKey");
@@ -212,7 +208,7 @@ async function openableEscrows(
  * @param onWait receives a function that names the members on which the missing keys depend
  */
 export async function availableKeys(
-  open: OpenDevice,
+  open: DeviceContext,
   signal: AbortSignal | undefined,
   onWait: (senders: () => readonly string[]) => void,
 ): Promise<Pick<KeyRing, "all" | "isComplete">> {

@@ -4,9 +4,8 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AccountContext } from "../account/context.ts";
-import { partsOf } from "../account/device.ts";
 import { readRecords, writeRecord } from "../account/secret-records.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import type { DocumentLog } from "./log.ts";
 import { kitsOf } from "../account/kit-records/notes.ts";
 
@@ -28,8 +27,8 @@ export function idsOfFormerUse(context: AccountContext): readonly string[] {
  * Records that the log is in use. Returns false while the device must not post to an empty log,
  * because the relay lacks that record, or the key as wrapped for a recovery kit.
  */
-export function announceUse(open: OpenDevice, { key, bytes }: DocumentLog): boolean {
-  const context = partsOf(open.account);
+export function announceUse(open: DeviceContext, { key, bytes }: DocumentLog): boolean {
+  const context = open.account;
   const sets = open.relay?.accountChannel.storedSets;
   // The relay does not keep a removed device's records.
   if (!readRecords(context, "UsedLog").some(({ id, isByVoter }) => id === key.id && isByVoter)) {
@@ -49,8 +48,8 @@ export function announceUse(open: OpenDevice, { key, bytes }: DocumentLog): bool
 }
 
 /** Returns true if the ledger has the data key as wrapped for each recovery kit. */
-export function isWrappedForKits(open: OpenDevice, keyId: string): boolean {
-  const wraps = readRecords(partsOf(open.account), "WrappedDataKey").filter(
+export function isWrappedForKits(open: DeviceContext, keyId: string): boolean {
+  const wraps = readRecords(open.account, "WrappedDataKey").filter(
     ({ id, isByVoter }) => id === keyId && isByVoter,
   );
   return kitsOf(open.ledger).every((kit) => wraps.some(({ to }) => to === kit.id));

@@ -5,10 +5,9 @@
  * current log, so after a rotation every document is posted again.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { partsOf } from "../account/device.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
 import { isRecoverableWith } from "../account/secrets/escrow-steps.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { Eviction } from "./eviction.ts";
 import type { Positions } from "./journal.ts";
 import { rewindPositions } from "./library.ts";
@@ -16,7 +15,7 @@ import type { DocumentLibrary } from "./library.ts";
 import { DocumentLog } from "./log.ts";
 
 interface LogsOptions {
-  readonly open: OpenDevice;
+  readonly open: DeviceContext;
   readonly library: DocumentLibrary;
   /** Schedules an iteration of the sync loop, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
@@ -51,7 +50,7 @@ export class DocumentLogs {
    */
   keepsOld: boolean;
   readonly #options: LogsOptions;
-  readonly #openDevice: OpenDevice;
+  readonly #openDevice: DeviceContext;
   readonly #library: DocumentLibrary;
   readonly #logs = new Map<string, DocumentLog>();
   /**
@@ -106,7 +105,7 @@ export class DocumentLogs {
     const { relay, account } = this.#openDevice;
     return (
       relay?.isBehind() === false &&
-      partsOf(account).outcomes.unfollowedRemoval() === undefined &&
+      account.recovering.outcomes.unfollowedRemoval() === undefined &&
       relay.accountChannel.board.aheadOfDevice().length === 0
     );
   }
@@ -117,7 +116,7 @@ export class DocumentLogs {
    * then go out on the next connection, encrypted under a key that the removed device has.
    */
   confirmMembers(): boolean {
-    return this.knowsMembers && partsOf(this.#openDevice.account).backlog?.isUnread() !== true;
+    return this.knowsMembers && this.#openDevice.account.backlog?.isUnread() !== true;
   }
 
   /**
@@ -200,7 +199,7 @@ export class DocumentLogs {
    * removal), since the removed device could delete that log.
    */
   #shouldKeepOldLogs(id: string): boolean {
-    if (isRecoverableWith(partsOf(this.#openDevice.account), id)) return false;
+    if (isRecoverableWith(this.#openDevice.account, id)) return false;
     const positions = Object.values(this.#positions().logs);
     return positions.every(({ bytes, fenced }) => bytes === 0 || fenced.length === 0);
   }
@@ -249,7 +248,7 @@ export class DocumentLogs {
    * which may only mean that the relay's database was lost.
    */
   #mayHaveLostDatabase(lost: string): boolean {
-    const { recoveries } = partsOf(this.#openDevice.account);
+    const { recoveries } = this.#openDevice.account;
     const { id } = this.#openDevice.device;
     const isRecovered = (): boolean =>
       recoveries.sessions

@@ -4,8 +4,7 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import { partsOf } from "../account/device.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import type { DocumentLogs } from "./logs.ts";
 
 /**
@@ -35,7 +34,7 @@ const OBSTACLES = {
 type ObstacleKind = keyof typeof OBSTACLES;
 
 export class Obstacles {
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #logs: DocumentLogs;
   /**
    * Caches one error object for each kind of obstacle to syncing documents, so that it is reported
@@ -43,7 +42,7 @@ export class Obstacles {
    */
   readonly #errors = new Map<ObstacleKind, ProtocolError>();
 
-  constructor(open: OpenDevice, logs: DocumentLogs) {
+  constructor(open: DeviceContext, logs: DocumentLogs) {
     this.#open = open;
     this.#logs = logs;
   }
@@ -53,7 +52,7 @@ export class Obstacles {
    * been removed.
    */
   get isDevice(): boolean {
-    return !["removed", "guardian"].includes(this.#open.membership);
+    return !["removed", "guardian"].includes(this.#open.standing().membership);
   }
 
   /**
@@ -82,15 +81,16 @@ export class Obstacles {
    * device keeps reading, since the events that explain it may still arrive.
    */
   #suspectedObstacle(): ObstacleKind | undefined {
-    if (this.#open.standing === "left-behind") {
-      const isDiverged = partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged";
+    if (this.#open.standing().name === "left-behind") {
+      const isDiverged = this.#open.account.recovering.outcomes.unfollowedRemoval() === "diverged";
       return isDiverged ? "diverged" : "leftBehind";
     }
     return this.#logs.current?.shutsOutDevice === true ? "removed" : undefined;
   }
 
   #certainObstacle(): ObstacleKind | undefined {
-    const { membership, relay } = this.#open;
+    const { relay } = this.#open;
+    const { membership } = this.#open.standing();
     if (membership === "removed" || membership === "guardian") return membership;
     if (relay === undefined) return "noRelay";
     return relay.client.logs?.() === undefined ? "noLogs" : undefined;

@@ -15,8 +15,7 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { inSeconds } from "../../wire/seconds.ts";
-import { partsOf } from "../account/device.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { Alarm } from "./alarm.ts";
 import { FormerLogs } from "./former-logs.ts";
 import { DocumentJournal } from "./journal.ts";
@@ -80,14 +79,13 @@ export class DocumentSync {
   readonly alarm: Alarm;
   /** Notified after each iteration of the sync loop, and on closing. */
   readonly steps: Notifier = new Notifier();
-  /** The application's `Repo`s. Absent if it has none. */
-  editors: Editors | undefined;
   /** The first error in saving the library since the last successful save. */
   diskError: ProtocolError | undefined;
   isClosed = false;
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #unverified: UnverifiedChanges;
   readonly #startedAt: number;
+  #editors: Editors | undefined;
   #lastPageAt = -Infinity;
   #nextSave = -Infinity;
 
@@ -95,7 +93,7 @@ export class DocumentSync {
    * Loads the local documents and starts syncing.
    * @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it
    */
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext) {
     const journal = new DocumentJournal(open.storage.disk.files, open.options.folder, open.device);
     const library = new DocumentLibrary(journal);
     const alarm = new Alarm(open, () => this.#step());
@@ -120,9 +118,20 @@ export class DocumentSync {
     open.watch(() => wake());
     // Run at once when the relay confirms that no events are unread. That confirmation permits
     // posting for only a second, and a hidden tab's timers take longer.
-    partsOf(open.account).backlog?.watch(() => alarm.ringNow());
+    open.account.backlog?.watch(() => alarm.ringNow());
     open.onClose(() => this.#close());
     wake();
+  }
+
+  /** The application's `Repo`s. Absent if it has none. */
+  get editors(): Editors | undefined {
+    return this.#editors;
+  }
+
+  /** Syncing can begin before the application has a `Repo`, so its `Repo`s join later. */
+  attach(editors: Editors): void {
+    this.#editors = editors;
+    this.alarm.set();
   }
 
   /** True if the device has reached the end of every log that it has the key to. */
@@ -352,7 +361,7 @@ export class DocumentSync {
   }
 }
 
-function damagedJournalError(open: OpenDevice, path: string): ProtocolError {
+function damagedJournalError(open: DeviceContext, path: string): ProtocolError {
   return open.error(
     "Storage",
     `part of ${path} is damaged`,

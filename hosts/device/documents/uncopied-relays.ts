@@ -6,13 +6,12 @@
  */
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import type { AccountContext } from "../account/context.ts";
-import { partsOf } from "../account/device.ts";
 import { readRecords, writeRecord } from "../account/secret-records.ts";
 import type { SecretRecords } from "../account/secret-records.ts";
 import { idsOf } from "../account/sharing.ts";
 import type { FormerRelay } from "../disk/former-relays.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 const DAY = 86_400;
 
@@ -25,23 +24,26 @@ export interface UncopiedRelay extends FormerRelay {
  * Records that the current relay is being left with documents on it. Its URL holds a token, so it
  * is encrypted under the announcement channel's key, which every member has.
  */
-export function noteUncopied({ account, device, time }: OpenDevice, relay: RelayConnection): void {
-  writeRecord(partsOf(account), "UncopiedRelay", {
+export function noteUncopied(
+  { account, device, time }: DeviceContext,
+  relay: RelayConnection,
+): void {
+  writeRecord(account, "UncopiedRelay", {
     id: toHex(device.random(16)),
     sealed: relay.accountChannel.board.relayChannel.seal(utf8ToBytes(relay.place().url)),
     leftAt: time.epoch(),
-    removed: idsOf(account.constitution.former),
+    removed: idsOf(account.ledger.state.constitution.former),
   });
 }
 
 /** Records that the documents have been fetched from the relay of this `UncopiedRelay` note. */
-export function noteFetched({ account }: OpenDevice, id: string): void {
-  writeRecord(partsOf(account), "FetchedRelay", { id });
+export function noteFetched({ account }: DeviceContext, id: string): void {
+  writeRecord(account, "FetchedRelay", { id });
 }
 
 /** Returns the relays, other than the current one, whose documents no device has fetched yet. */
-export function uncopiedRelays({ account, relay, time }: OpenDevice): readonly UncopiedRelay[] {
-  return unfetchedNotes(partsOf(account)).flatMap(({ id, sealed, leftAt, removed }) => {
+export function uncopiedRelays({ account, relay, time }: DeviceContext): readonly UncopiedRelay[] {
+  return unfetchedNotes(account).flatMap(({ id, sealed, leftAt, removed }) => {
     const opened = relay?.accountChannel.board.relayChannel.open(sealed);
     const url = opened && new TextDecoder().decode(opened);
     if (url === undefined || url === relay?.place().url) return [];
@@ -55,9 +57,9 @@ export function uncopiedRelays({ account, relay, time }: OpenDevice): readonly U
  * The relay keeps only current members' notes, so a device that joins later would otherwise miss
  * them.
  */
-export function republishUncopied({ account }: OpenDevice): void {
-  for (const { id, sealed, leftAt, removed, isByVoter } of unfetchedNotes(partsOf(account)))
-    if (!isByVoter) writeRecord(partsOf(account), "UncopiedRelay", { id, sealed, leftAt, removed });
+export function republishUncopied({ account }: DeviceContext): void {
+  for (const { id, sealed, leftAt, removed, isByVoter } of unfetchedNotes(account))
+    if (!isByVoter) writeRecord(account, "UncopiedRelay", { id, sealed, leftAt, removed });
 }
 
 /**

@@ -4,10 +4,9 @@
  * lost them. Everything else keeps syncing.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { partsOf } from "../account/device.ts";
 import { switchesOf } from "../account/recovery-set/relay-switches.ts";
 import { writeRecord } from "../account/secret-records.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import type { KeyRing } from "./key-ring.ts";
 import { idsOfFormerUse } from "./log-use.ts";
 
@@ -15,7 +14,7 @@ import { idsOfFormerUse } from "./log-use.ts";
 const REPORT_AFTER = 5;
 
 interface UnreadableOptions {
-  readonly open: OpenDevice;
+  readonly open: DeviceContext;
   readonly keys: KeyRing;
   /** Returns true if the device has read every log that it has the key to, and has no document. */
   readonly hasFoundNothing: () => boolean;
@@ -38,7 +37,7 @@ export class UnreadableLogs {
     // Once there is any document, an empty log proves nothing: its documents may have been moved.
     // After a switch, the relay is expected to be empty, and `FormerLogs` reports the previous one.
     const isEmptied = hasFoundNothing() && switchesOf(open.ledger, open.device.id).length === 0;
-    const emptied = isEmptied ? idsOfFormerUse(partsOf(open.account)) : [];
+    const emptied = isEmptied ? idsOfFormerUse(open.account) : [];
     return [...new Set([...keys.lostIds, ...emptied])];
   }
 
@@ -70,7 +69,7 @@ export class UnreadableLogs {
   /** Ends the report on all devices. A log is still read if its key or its contents turn up. */
   dismiss(): void {
     if (this.error === undefined) return;
-    const context = partsOf(this.#options.open.account);
+    const context = this.#options.open.account;
     for (const id of this.ids) writeRecord(context, "AbandonedLog", { id });
   }
 }

@@ -6,7 +6,7 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import type { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
 import type { DocumentPart } from "./part.ts";
@@ -29,7 +29,7 @@ export class UnverifiedChanges {
    * device. It is set once they have remained for `REPORT_AFTER`.
    */
   error: ProtocolError | undefined;
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #library: DocumentLibrary;
   /** Schedules another call of `update`, at the given epoch. */
   readonly #wake: (epoch?: number) => void;
@@ -38,7 +38,7 @@ export class UnverifiedChanges {
   #hadRepo = false;
   #reportAt: number | undefined;
 
-  constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
+  constructor(open: DeviceContext, library: DocumentLibrary, wake: (epoch?: number) => void) {
     this.#open = open;
     this.#library = library;
     this.#wake = wake;

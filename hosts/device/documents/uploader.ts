@@ -19,10 +19,9 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { batches } from "../../../runtime/ledger/sync/batches.ts";
 import { backoff } from "../../../runtime/time/backoff.ts";
 import { onlineMembers } from "../account/context.ts";
-import { partsOf } from "../account/device.ts";
 import { isRecoverableWith } from "../account/secrets/escrow-steps.ts";
 import { writeRecord } from "../account/secret-records.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { isRetired } from "./authors.ts";
 import { announcement } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
@@ -61,7 +60,7 @@ const STAGGER_EPOCHS = 2;
 const MAX_PEER_WAIT_EPOCHS = 60;
 
 export interface UploaderOptions {
-  readonly open: OpenDevice;
+  readonly open: DeviceContext;
   readonly library: DocumentLibrary;
   readonly logs: DocumentLogs;
   /** Schedules a call of `update`, at once or in the given epoch. */
@@ -165,7 +164,7 @@ export class Uploader {
   #mayPost(log: DocumentLog): boolean {
     const { open, logs } = this.#options;
     const isReady = logs.current === log && logs.isCurrent && logs.knowsMembers;
-    return isReady && !log.shutsOutDevice && open.catchUp === undefined;
+    return isReady && !log.shutsOutDevice && open.standing().restoring === undefined;
   }
 
   /**
@@ -178,7 +177,7 @@ export class Uploader {
     const unsent = library.unsent();
     if (logs.isSurveying && unsent.length > 0) {
       const { voters } = open.ledger.state.constitution;
-      const online = onlineMembers(partsOf(open.account));
+      const online = onlineMembers(open.account);
       const rank = voters.filter(({ id }) => id < open.device.id && online.includes(id)).length;
       this.#surveyDelay = { end: now + MAX_PEER_WAIT_EPOCHS, pieces: log.foreignPieces };
       this.#notBefore = now + 1 + STAGGER_EPOCHS * rank;
@@ -345,7 +344,7 @@ export class Uploader {
     old.bytes = Math.max(0, old.bytes - bytes);
     const { open } = this.#options;
     if (this.#mayPost(log) && !open.isClosed && !isRetired(open, old.key))
-      writeRecord(partsOf(open.account), "RetiredLog", { id: old.key.id });
+      writeRecord(open.account, "RetiredLog", { id: old.key.id });
     if (!old.hadUnverified) return true;
     old.hadUnverified = false;
     // Announce that the log is empty, so that other devices read it again and drop its unverified
@@ -414,8 +413,8 @@ export class Uploader {
    */
   #isKeyEscrowed(): boolean {
     const { open, logs } = this.#options;
-    const { packages, recoverySet } = partsOf(open.account);
-    if (!isWrappedForKits(open, logs.current?.key.id ?? "") || open.hasUnsentKit()) return false;
+    const { packages, recoverySet, home } = open.account;
+    if (!isWrappedForKits(open, logs.current?.key.id ?? "") || home.hasUnsentKit()) return false;
     return (
       open.relay?.accountChannel.storedSets.isComplete === true ||
       open.ledger.state.constitution.keys
@@ -445,7 +444,7 @@ export class Uploader {
   #awaitsGuardians(): boolean {
     const { open, logs } = this.#options;
     if (logs.old.every(({ bytes }) => bytes === 0)) return false;
-    return logs.keepsOld || !isRecoverableWith(partsOf(open.account), logs.current?.key.id ?? "");
+    return logs.keepsOld || !isRecoverableWith(open.account, logs.current?.key.id ?? "");
   }
 
   async #postDetached(log: DocumentLog): Promise<boolean> {
@@ -472,7 +471,7 @@ export class Uploader {
 }
 
 function overQuotaError(
-  open: OpenDevice,
+  open: DeviceContext,
   cause: ProtocolError,
   awaitsGuardians: boolean,
 ): ProtocolError {

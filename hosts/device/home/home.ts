@@ -4,7 +4,6 @@
  * which only hold key shares for a recovery. A *roster* is the account's id with the membership
  * configuration that a member trusts.
  */
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Complete, Generated, RequiredIn } from "../../../dsl/application/arguments-type.ts";
 import type { HistoryIn } from "../../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
@@ -22,11 +21,9 @@ import type {
 import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import { detached } from "../../../runtime/event/detached.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
-import { Shutdown } from "../../../runtime/wait/callbacks.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
-import { partsOf } from "../account/device.ts";
-import type { AccountDevice } from "../account/device.ts";
-import { removalOf } from "../account/standing.ts";
+import type { Account } from "../account/account.ts";
+import { AccountDevice } from "../account/device.ts";
 import type { CountOptions } from "../account/operations/count.ts";
 import type { DeriveOptions } from "../account/operations/derive.ts";
 import type { EncryptionOptions } from "../account/operations/encrypt.ts";
@@ -48,43 +45,30 @@ import type {
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
-import { downloadEncryption } from "../folder/downloads.ts";
-import { documentCustody } from "../documents/custody.ts";
-import { closeHosts } from "../../../runtime/session/host/close.ts";
-import { requireAdoptable, watchForks } from "../members/forks.ts";
-import { Handlers } from "../sessions/handlers.ts";
+import { requireAdoptable } from "../members/forks.ts";
 import type { Handler } from "../sessions/handlers.ts";
-import { watchMissingHandlers } from "../sessions/missing-handler.ts";
-import { DeviceInvitations } from "../members/invitations.ts";
 import type { DeviceRecovery, InviteOptions } from "../members/invitations.ts";
-import { OpenDevice, openDevices } from "../context/lifecycle.ts";
-import { Losses } from "../members/lost.ts";
+import { OPEN_DEVICE } from "./open-device.ts";
+import type { OpenDevice } from "./open-device.ts";
+import { openDevice } from "./opening.ts";
 import type { LostOptions } from "../members/lost.ts";
 import { moveRelay } from "../relays/move-relay.ts";
-import { closeTimeoutMs, defaultTime } from "../folder/options.ts";
 import type { OpenHomeOptions } from "../folder/options.ts";
-import { closeAll } from "../context/parts.ts";
-import type { DiskListener } from "../context/parts.ts";
-import { HomeSecrets } from "./secrets.ts";
 import type { SecretStore } from "./secrets.ts";
-import { Starts } from "../sessions/starts.ts";
-import { StatusStore } from "./status-store.ts";
-import { handOver, takenOver, unlessSuperseded } from "./take-over.ts";
-import { throwIfCancelled, acquireFolderMutex } from "../folder/folder-mutex.ts";
-import type { MutexGuard } from "../folder/folder-mutex.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../contacts/opening.ts";
-import { Contacts } from "../sessions/contacts.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
-import { watchMembership } from "../members/left-behind.ts";
-import { watchSwitches } from "../relays/switch-relay.ts";
 import type { PublicPackage } from "../../../dsl/index.ts";
 import { awaitPackage } from "../account/key-holder.ts";
 import { checkKit, makeRecoveryKit, revokeKit } from "../kits/calls.ts";
 import type { CheckKitOptions, KitOptions, RecoveryKit, RevokeKitOptions } from "../kits/calls.ts";
-import { resumeKitRecovery } from "../kits/recovery.ts";
-import { KitUpkeep } from "../kits/upkeep.ts";
-import { isSignal } from "../../../runtime/time/signals.ts";
+import {
+  mayComplete,
+  ready,
+  readyAfterReading,
+  readyToRead,
+  requireWritable,
+} from "../context/waits.ts";
 
 /**
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
@@ -103,36 +87,11 @@ import { isSignal } from "../../../runtime/time/signals.ts";
  */
 export class Home {
   readonly #open: OpenDevice;
-  readonly #starts: Starts;
-  readonly #contacts: Contacts;
-  readonly #handlers: Handlers;
-  readonly #invitations: DeviceInvitations;
-  readonly #losses: Losses;
-  readonly #kits: KitUpkeep;
-  readonly #status: StatusStore;
-  readonly #folderLock: MutexGuard;
-  /**
-   * True if the browser has deleted the folder, or another page has opened it. That was reported, so
-   * `close` does not throw for it.
-   */
-  #isFolderLost = false;
-  #closing: Shutdown | undefined;
+  readonly #account: AccountDevice;
 
-  private constructor(open: OpenDevice, folderLock: MutexGuard) {
-    this.#folderLock = folderLock;
+  private constructor(open: OpenDevice) {
     this.#open = open;
-    this.#starts = new Starts(open);
-    this.#contacts = new Contacts(open, this.#starts);
-    this.#handlers = new Handlers(open, this.#contacts, this.#starts);
-    this.#invitations = new DeviceInvitations(open);
-    this.#losses = new Losses(open);
-    this.#kits = new KitUpkeep(open);
-    this.#status = new StatusStore(open, this.#losses);
-    watchForks(open);
-    watchMembership(open);
-    watchSwitches(open);
-    watchMissingHandlers(open, this.#contacts);
-    openDevices.set(this, open);
+    this.#account = new AccountDevice(() => open.account);
   }
 
   /**
@@ -144,56 +103,12 @@ export class Home {
    *   `InvalidState` if a download fails
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
-    const signal = checkedSignal(options);
-    const folderLock = await acquireFolderMutex(options, { signal });
-    let home: Home | undefined;
-    let takeOverError: ProtocolError | undefined;
-    let folderLoss: Error | undefined;
-    // If another tab asks for the device while it opens, the opening fails. Later, it is handed
-    // over.
-    let onTakeOverRequest = (): void => void (takeOverError = takenOver());
-    try {
-      // Download the encryption code now, since a browser may be offline by the time that it first
-      // decrypts.
-      await downloadEncryption(signal);
-      throwIfCancelled(signal);
-      // With `ifOpen`, this call may wait indefinitely for another tab. Mark the folder as in use,
-      // so that other calls in this process do not wait behind it without a limit.
-      folderLock.setInUse(options.ifOpen !== undefined);
-      const open = await openWhenFree(options, {
-        onAsked: () => onTakeOverRequest(),
-        onLoss: (error) => {
-          folderLoss = error;
-          if (home !== undefined) home.#closeAfterLoss();
-        },
-        isClosing: () => home !== undefined && home.#closing !== undefined,
-      });
-      folderLock.setInUse(false);
-      const opened = (home = new Home(open, folderLock));
-      documentCustody(open).watch();
-      open.reporting(() => opened.#contacts.resume());
-      await open.untilRestored();
-      await resumeKitRecovery(open);
-      await open.orphans.load().catch(options.onError);
-      await opened.#status.refresh().catch(() => undefined);
-      throwIfCancelled(signal);
-      if (folderLoss !== undefined) throw folderLoss;
-      if (takeOverError !== undefined) throw takeOverError;
-      onTakeOverRequest = () => void handOver(open, () => opened.close()).catch(options.onError);
-      folderLock.setInUse(true);
-      open.orphans.handOver().catch(options.onError);
-      return opened;
-    } catch (thrown) {
-      // Once the folder is lost, any other failure is a consequence of that.
-      await (home?.close().catch((error: unknown) => folderLoss ?? Promise.reject(error)) ??
-        folderLock.end());
-      throwIfCancelled(signal);
-      const error = folderLoss ?? thrown;
-      // Another tab has interrupted the opening, so wait for the folder again.
-      const isTakenOver = error instanceof ProtocolError && error.reason === "TakenOver";
-      if (isTakenOver && options.ifOpen === "wait") return Home.open(options);
-      throw error;
-    }
+    return new Home(await openDevice(options));
+  }
+
+  /** @internal */
+  get [OPEN_DEVICE](): OpenDevice | undefined {
+    return #open in this ? this.#open : undefined;
   }
 
   /** This device's name in the account. */
@@ -201,9 +116,9 @@ export class Home {
     return this.#open.device.id;
   }
 
-  /** The lower-level API. It is replaced after a restored device has caught up, so do not keep a reference. */
+  /** The lower-level API. Its `agent` and `keeper` are replaced after a restored device has caught up, so do not keep them. */
   get account(): AccountDevice {
-    return this.#open.account;
+    return this.#account;
   }
 
   /** The connections to the other devices. `network.connect(id)` carries your own messages. */
@@ -213,7 +128,7 @@ export class Home {
 
   /** The current membership configuration: members, quorum and group keys. */
   get constitution(): Constitution {
-    return this.account.constitution;
+    return this.#open.ledger.state.constitution;
   }
 
   /**
@@ -221,13 +136,13 @@ export class Home {
    * pending work, as far as this device knows. It returns the same promise until `snapshot` changes, so React can read
    * `use(useSyncExternalStore(home.subscribe, home.status))`.
    */
-  status = (): Promise<HomeStatus> => this.#status.promise();
+  status = (): Promise<HomeStatus> => this.#open.status.promise();
 
   /**
    * The latest status, for `useSyncExternalStore(home.subscribe, home.snapshot)`. It is the same object until the status
    * changes, and stays readable after `close`. It is kept current while a listener is subscribed; otherwise await `status`.
    */
-  snapshot = (): HomeStatus => this.#status.snapshot();
+  snapshot = (): HomeStatus => this.#open.status.snapshot();
 
   /**
    * Calls the listener after each change of members, keys, connections, losses, forks or restore
@@ -237,7 +152,7 @@ export class Home {
    * that declares no parameter, as React's, a call of `status` is enough.
    */
   subscribe = (listener: (change: HomeChange) => void): (() => void) =>
-    this.#status.subscribe(listener);
+    this.#open.status.subscribe(listener);
 
   /**
    * Returns this device's card, a signed string with which other accounts invite it: see `contact`.
@@ -245,7 +160,7 @@ export class Home {
    * @throws ProtocolError `InvalidState` if the account has no relay
    */
   async card(): Promise<string> {
-    return this.#contacts.card();
+    return this.#open.contacts.card();
   }
 
   /**
@@ -273,22 +188,22 @@ export class Home {
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
     this.#open.requireOpen();
-    this.#open.requireWritable();
-    if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);
-    const requireStanding = (): void => this.#starts.requireStanding(starting.participants);
+    requireWritable(this.#open);
+    if (hasContacts(starting.participants)) return this.#open.contacts.start(protocol, starting);
+    const requireStanding = (): void => this.#open.starts.requireStanding(starting.participants);
     // The agent would throw at once too, but only call this device's name unknown.
-    if (removalOf(partsOf(this.account))?.by === "vote") requireStanding();
-    const { agent } = this.account;
+    if (this.#open.standing().removal?.by === "vote") requireStanding();
+    const { agent } = this.#open.account;
     const { onOrphan = this.#open.options.onOrphan } = starting;
     const run = agent.start<Params, Who, Inputs, Result, Input, Actions>(protocol, {
       ...starting,
       onOrphan,
       beforeOpening: () => {
         requireStanding();
-        this.#starts.requireSpace();
+        this.#open.starts.requireSpace();
       },
     });
-    return this.#starts.follow({ agent, scripts: protocol.scripts, run });
+    return this.#open.starts.follow({ agent, scripts: protocol.scripts, run });
   }
 
   /**
@@ -303,7 +218,7 @@ export class Home {
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     handler: NoInfer<Handler<Params, Who, Inputs, Result, Actions>>,
   ): () => void {
-    return this.#handlers.add(protocol, handler);
+    return this.#open.handlers.add(protocol, handler);
   }
 
   /**
@@ -317,7 +232,7 @@ export class Home {
     kind: Member["kind"] = "device",
     options: InviteOptions = {},
   ): Promise<DeviceInvitation> {
-    return this.#invitations.invite(kind, options);
+    return this.#open.invitations.invite(kind, options);
   }
 
   /**
@@ -328,7 +243,7 @@ export class Home {
    * left with too few shares: both take a recovery
    */
   async lost(id: string, options: LostOptions = {}): Promise<void> {
-    return this.#open.mayComplete(this.#losses.remove(id, options));
+    return mayComplete(this.#open, this.#open.losses.remove(id, options));
   }
 
   /**
@@ -338,7 +253,7 @@ export class Home {
    * @throws ProtocolError `InvalidState` if this device was not entrusted with a share
    */
   async recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
-    return this.#invitations.recover(lost, options);
+    return this.#open.invitations.recover(lost, options);
   }
 
   /**
@@ -347,7 +262,7 @@ export class Home {
    */
   async cancelRecovery(): Promise<void> {
     return this.#callWhenReady(
-      (account) => this.#open.cancelKitRecovery?.() ?? account.cancelRecovery(),
+      (account) => this.#open.kits.cancelRecovery() ?? account.sponsor.cancel(),
     );
   }
 
@@ -361,7 +276,7 @@ export class Home {
    *   `Timeout` if no quorum is online, or the relay is not; `Storage` if that is full; `Aborted` if a device refuses
    */
   async makeRecoveryKit(options: KitOptions = {}): Promise<RecoveryKit> {
-    return this.#open.mayComplete(makeRecoveryKit(this.#open, options));
+    return mayComplete(this.#open, this.#open.kits.make(options));
   }
 
   /**
@@ -374,7 +289,7 @@ export class Home {
     words: string | readonly string[],
     options: CheckKitOptions = {},
   ): Promise<boolean> {
-    return checkKit(this.#open, words, options);
+    return this.#open.kits.check(words, options);
   }
 
   /**
@@ -386,7 +301,7 @@ export class Home {
    *   it is the last way to a key
    */
   async revokeKit(id: string, options: RevokeKitOptions = {}): Promise<void> {
-    return this.#open.mayComplete(revokeKit(this.#open, this.#kits, id, options));
+    return mayComplete(this.#open, this.#open.kits.revoke(id, options));
   }
 
   /**
@@ -400,13 +315,14 @@ export class Home {
     requireAdoptable(this.#open, roster);
     // The roster may omit the latest counter values and fencing tokens, so keep them from being
     // issued twice. A restored device does this later, once it has caught up.
-    if (this.#open.catchUp === undefined) beforeAdopting(this.#open, roster.constitution);
-    await this.#open.mayComplete(this.#open.adopt(roster));
+    if (this.#open.standing().restoring === undefined)
+      beforeAdopting(this.#open, roster.constitution);
+    await mayComplete(this.#open, this.#open.adopt(roster));
   }
 
   /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
   async makeKey(keyset: string, sharing: NewKey): Promise<void> {
-    return this.#callWhenReady((account) => account.makeKey(keyset, sharing), sharing);
+    return this.#callWhenReady((account) => account.keyChanges.makeKey(keyset, sharing), sharing);
   }
 
   /**
@@ -416,17 +332,20 @@ export class Home {
    */
   async publicPackage(keyset: string): Promise<PublicPackage> {
     this.#open.requireOpen();
-    return awaitPackage(partsOf(this.account), keyset);
+    return awaitPackage(this.#open.account, keyset);
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
   async replaceKey(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#callWhenReady((account) => account.replaceKey(keyset, sharing), sharing);
+    return this.#callWhenReady(
+      (account) => account.keyChanges.replaceKey(keyset, sharing),
+      sharing,
+    );
   }
 
   /** Refreshes a key's shares, and changes its members or threshold. The key stays the same. */
   async reshare(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#callWhenReady((account) => account.reshare(keyset, sharing), sharing);
+    return this.#callWhenReady((account) => account.keyChanges.reshare(keyset, sharing), sharing);
   }
 
   /**
@@ -436,7 +355,7 @@ export class Home {
    * @throws ProtocolError `Storage` if those changes exceed the quota
    */
   async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
-    return this.#callWhenReady((account) => account.removeDevice(id, options), options);
+    return this.#callWhenReady((account) => account.keyChanges.removeDevice(id, options), options);
   }
 
   /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
@@ -444,19 +363,22 @@ export class Home {
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
   ): Promise<void> {
-    return this.#callWhenReady((account) => account.entrust(keysets, guardians), guardians);
+    return this.#callWhenReady(
+      (account) => account.keyChanges.entrust(keysets, guardians),
+      guardians,
+    );
   }
 
   /** Derives an application key from the `dkd` key. Every device that helps learns it. */
   async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
-    const account = await this.#open.readyToRead(options?.signal);
-    return this.#open.mayComplete(account.derive(request, options));
+    const account = await readyToRead(this.#open, options?.signal);
+    return mayComplete(this.#open, account.derivations.derive(request, options));
   }
 
   /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
-    const account = await this.#open.readyToRead(options?.signal);
-    return this.#open.mayComplete(account.sign(statement, options));
+    const account = await readyToRead(this.#open, options?.signal);
+    return mayComplete(this.#open, account.signing.sign(statement, options));
   }
 
   /**
@@ -470,8 +392,8 @@ export class Home {
   async signBytes(keyset: string, bytes: Uint8Array, options?: SignOptions): Promise<SignedBytes> {
     // The caller may reuse its buffer while this call waits.
     const message = detached(bytes);
-    const account = await this.#open.readyToRead(options?.signal);
-    return this.#open.mayComplete(account.signBytes(keyset, message, options));
+    const account = await readyToRead(this.#open, options?.signal);
+    return mayComplete(this.#open, account.bytesSigning.sign(keyset, message, options));
   }
 
   /**
@@ -482,20 +404,23 @@ export class Home {
    */
   async verifyingKey(keyset: string): Promise<Uint8Array> {
     this.#open.requireOpen();
-    return this.account.verifyingKey(keyset);
+    return this.#open.account.bytesSigning.verifyingKey(keyset);
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */
   async encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
-    const account = await this.#open.readyToRead(options?.signal);
+    const account = await readyToRead(this.#open, options?.signal);
     // Wait for the disk, since the ciphertext may use a data key that was just generated.
-    return whenWritten(this.#open.storage.disk.files, account.encrypt(plaintext, options));
+    return whenWritten(
+      this.#open.storage.disk.files,
+      account.encryption.encrypt(plaintext, options),
+    );
   }
 
   /** Decrypts the output of `encrypt`. Works offline, even before a restored device has caught up. */
   async decrypt(ciphertext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
     this.#open.requireOpen();
-    return this.account.decrypt(ciphertext, options);
+    return this.#open.account.encryption.decrypt(ciphertext, options);
   }
 
   /**
@@ -505,19 +430,19 @@ export class Home {
    * @param name any text of up to 1,024 characters
    */
   secrets(name: string): SecretStore {
-    return new HomeSecrets(this.#open, name);
+    return this.#open.secrets.store(name);
   }
 
   /** Takes a named lock that one device holds at a time. */
   async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
-    const account = await this.#open.readyAfterReading(options?.signal);
-    return this.#open.mayComplete(account.lock(operation, options));
+    const account = await readyAfterReading(this.#open, options?.signal);
+    return mayComplete(this.#open, account.locks.lock(operation, options ?? {}));
   }
 
   /** Takes the next value of a named counter, or a range of values. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    const account = await this.#open.readyAfterReading(options?.signal);
-    return this.#open.mayComplete(account.count(name, options));
+    const account = await readyAfterReading(this.#open, options?.signal);
+    return mayComplete(this.#open, account.counters.count(name, options));
   }
 
   /**
@@ -525,22 +450,22 @@ export class Home {
    * ask their `policy.sign`, with the purpose `link`.
    */
   async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
-    return this.#callWhenReady((account) => account.offerLink(options), options);
+    return this.#callWhenReady((account) => account.links.offer(options), options);
   }
 
   /** Computes the secret shared with another account, from both accounts' offers. */
   async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
-    return this.#callWhenReady((account) => account.link(offers, options), options);
+    return this.#callWhenReady((account) => account.links.link(offers, options), options);
   }
 
   /** Returns the latest link with each signing key of another account. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
-    return (await this.#open.readyToRead(options?.signal)).links(options);
+    return (await readyToRead(this.#open, options?.signal)).links.all(options);
   }
 
   /** Issues a bearer token that shows this device's presence to any member. */
   async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
-    return this.#callWhenReady((account) => account.issueTicket(options), options);
+    return this.#callWhenReady((account) => account.tickets.issue(options), options);
   }
 
   /**
@@ -550,17 +475,17 @@ export class Home {
    *   removed
    */
   async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
-    return (await this.#open.ready(options?.signal)).checkTicket(ticket, options);
+    return (await ready(this.#open, options?.signal)).tickets.check(ticket, options);
   }
 
   /** Invalidates all of the account's presence tickets, so that `checkTicket` rejects them. */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return this.#callWhenReady((account) => account.revokeTickets(options), options);
+    return this.#callWhenReady((account) => account.tickets.revoke(options), options);
   }
 
   /** Returns the signed record of a session, which anyone can verify with `checkReceipt`. */
   receipt(session: string): Receipt {
-    return makeReceipt(this.#contacts.ledgerOf(session) ?? this.#open.ledger, session);
+    return makeReceipt(this.#open.contacts.ledgerOf(session) ?? this.#open.ledger, session);
   }
 
   /**
@@ -582,7 +507,10 @@ export class Home {
    * `Timeout` if a relay is unreachable
    */
   async moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    return this.#open.mayComplete(moveRelay(this.#open, url, options.signal));
+    return mayComplete(
+      this.#open,
+      moveRelay(this.#open, this.#open.documents, url, options.signal),
+    );
   }
 
   /**
@@ -590,85 +518,14 @@ export class Home {
    * invitations and its waiting calls, such as `sign`, and disconnects. Its sessions and key changes resume when it is opened again.
    */
   close(): Promise<void> {
-    if (this.#closing !== undefined) return this.#closing.wait();
-    const open = this.#open;
-    const ms = closeTimeoutMs(open.options);
-    const hosts = () => [this.account.agent.host.settlement, ...this.#contacts.settlements];
-    const closed = closeAll([
-      () => closeHosts(hosts, ms, [open.time, open.clock]),
-      () => this.account.endCalls(),
-      () => this.#starts.retry(),
-      () => this.#invitations.close(),
-      () => open.close(),
-      this.#folderLock.end,
-    ]).catch((error: unknown) => {
-      if (!this.#isFolderLost) throw error;
-    });
-    // Set `#closing` before `beginClosing`, whose abort signal can make a handler call `close`
-    // again.
-    this.#closing = new Shutdown(closed, {
-      hosts: () => hosts().map(({ callbacks }) => callbacks),
-      time: open.clock,
-      timeoutMs: ms,
-    });
-    this.#folderLock.setInUse(false);
-    open.beginClosing();
-    this.#status.close();
-    return this.#closing.wait();
-  }
-
-  /**
-   * Closes after the folder was deleted or taken over. It releases the folder at once, since this
-   * device cannot write any more.
-   */
-  #closeAfterLoss(): void {
-    this.#isFolderLost = true;
-    this.#folderLock.end();
-    void this.close();
+    return this.#open.close();
   }
 
   /** Runs an account operation once the device is ready, and waits until its writes are on disk. */
   async #callWhenReady<T>(
-    call: (account: AccountDevice) => Promise<T>,
+    call: (account: Account) => Promise<T>,
     options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<T> {
-    return this.#open.mayComplete(call(await this.#open.ready(options?.signal)));
-  }
-}
-
-/**
- * Validates `ifOpen` and `signal`, and returns the signal. This runs before another tab is asked to
- * close.
- */
-function checkedSignal({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined {
-  if (ifOpen === undefined) return undefined;
-  const isValid = signal === undefined || isSignal(signal);
-  if (["wait", "take-over"].includes(ifOpen) && isValid) return signal;
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: `${isValid ? "ifOpen" : "signal"} is invalid`,
-    todo: isValid ? 'Pass "wait" or "take-over", or leave it out' : "Pass an AbortSignal",
-  });
-}
-
-/**
- * Opens the device. With `ifOpen`, it tries again for as long as another process gets the folder
- * first.
- */
-async function openWhenFree(options: OpenHomeOptions, listener: DiskListener): Promise<OpenDevice> {
-  const { ifOpen } = options;
-  const onError = unlessSuperseded(options.onError);
-  for (;;) {
-    try {
-      return await OpenDevice.open(
-        { ...options, onError, time: options.time ?? defaultTime() },
-        listener,
-        checkedSignal(options),
-      );
-    } catch (error) {
-      // Try again if another waiting process took the folder first.
-      const isTaken = error instanceof ProtocolError && error.reason === "AlreadyOpen";
-      if (!isTaken || ifOpen === undefined) throw error;
-    }
+    return mayComplete(this.#open, call(await ready(this.#open, options?.signal)));
   }
 }

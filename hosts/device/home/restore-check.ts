@@ -5,13 +5,13 @@
  * recognised even if the secret's use writes none.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import { bytes, record } from "../../../runtime/schema.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { otherVoters } from "../account/calls.ts";
-import { CATCH_UP_WAIT, CONNECT_WAIT, READING_RELAY } from "../context/lifecycle.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import { hasPeerToAsk } from "../context/restore.ts";
+import { CATCH_UP_WAIT, CONNECT_WAIT, READING_RELAY } from "../context/waits.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 /** The mailboxes announce neither that they are up to date nor that an event is stored. */
 const POLL_MS = 100;
@@ -23,26 +23,12 @@ const takings = noteType(
   record<{ readonly nonce: Uint8Array }>({ nonce: bytes(16) }),
 );
 
-/** The check that is running or has succeeded, for each opening of a device. */
-const checks = new WeakMap<OpenDevice, Promise<void>>();
-
 /**
- * Resolves once a restore is ruled out or recognised, or the device has closed or been removed.
+ * Returns true once a restore is ruled out. Returns false if one is recognised, or the device has closed or been removed.
  * @throws ProtocolError `InvalidState` if the relay cannot be reached or read
  */
-export function ruleOutRestore(open: OpenDevice): Promise<void> {
-  return getOrMake(checks, open, async () => {
-    let isRuledOut = false;
-    try {
-      isRuledOut = await check(open);
-    } finally {
-      if (!isRuledOut) checks.delete(open);
-    }
-  });
-}
-
-async function check(open: OpenDevice): Promise<boolean> {
-  if (!(await atRelay(open, () => hasReadRelay(open) && hasFilledGap(open)))) return false;
+export async function ruleOutRestore(open: DeviceContext): Promise<boolean> {
+  if (!(await atRelay(open, () => hasAllEvents(open) && hasFilledGap(open)))) return false;
   takings.write(open, { nonce: open.device.random(16) });
   const written = open.ledger.ends(open.device.id);
   open.relay?.accountChannel.mailboxes.flush();
@@ -51,23 +37,23 @@ async function check(open: OpenDevice): Promise<boolean> {
   );
 }
 
-function hasReadRelay({ relay }: OpenDevice): boolean {
+function hasAllEvents({ relay }: DeviceContext): boolean {
   if (relay === undefined) return true;
   return ["loaded", "empty"].includes(relay.state()) && !relay.accountChannel.isBehind();
 }
 
 /** Events that have expired at the relay can come only from another voter. */
-function hasFilledGap(open: OpenDevice): boolean {
+function hasFilledGap(open: DeviceContext): boolean {
   const hasGap = open.relay?.accountChannel.mailboxes.hasGap === true;
-  if (!hasGap || !open.hasPeerToAsk()) return true;
+  if (!hasGap || !hasPeerToAsk(open)) return true;
   return otherVoters(open).some((id) => open.network.hasSyncedWith(id));
 }
 
 /** Waits for the condition. Returns false if the device's standing ends the wait first. */
-async function atRelay(open: OpenDevice, condition: () => boolean): Promise<boolean> {
+async function atRelay(open: DeviceContext, condition: () => boolean): Promise<boolean> {
   const { time, clock } = open;
   const start = time.epoch();
-  const isMoot = (): boolean => ["restoring", "removed", "closed"].includes(open.standing);
+  const isMoot = (): boolean => ["restoring", "removed", "closed"].includes(open.standing().name);
   const isOver = (): boolean => isMoot() || condition();
   const isConnected = (): boolean => open.relay?.isConnected() === true;
   const pause = Math.ceil(POLL_MS / (clock.epochMs ?? 1000));
@@ -86,7 +72,7 @@ async function atRelay(open: OpenDevice, condition: () => boolean): Promise<bool
   return !isMoot();
 }
 
-function unreadRelay({ device }: OpenDevice, isConnected: boolean): ProtocolError {
+function unreadRelay({ device }: DeviceContext, isConnected: boolean): ProtocolError {
   const obstacle = isConnected ? "has not caught up with" : "cannot reach";
   return new ProtocolError({
     code: "InvalidState",

@@ -2,10 +2,10 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { oneByOne } from "../../../runtime/event/one-by-one.ts";
-import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { MEMBER } from "../account/refusal.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { ruleOutRestore } from "./restore-check.ts";
+import { ready } from "../context/waits.ts";
 
 const MAX_TEXT_LENGTH = 1024;
 const MAX_SECRET_BYTES = 64 * 1024;
@@ -33,27 +33,30 @@ export interface SecretStore {
   take(id: string): Promise<Uint8Array | undefined>;
 }
 
-/** A class, so that a session never stores it with the plain data of its `inputs`. */
-export class HomeSecrets implements SecretStore {
-  readonly #open: OpenDevice;
-  readonly #name: string;
+/** A device's single-use secrets. The steps of all its stores run in order. */
+export class SingleUseSecrets {
+  readonly #open: DeviceContext;
+  readonly #oneByOne = oneByOne();
+  #steps = 0;
+  /** The check for a restore that is running or has succeeded. */
+  #restoreCheck: Promise<void> | undefined;
 
-  constructor(open: OpenDevice, name: string) {
-    requireText("the name of a secret store", name);
+  constructor(open: DeviceContext) {
     this.#open = open;
-    this.#name = name;
-    // So that they also work when destructured.
-    this.put = this.put.bind(this);
-    this.take = this.take.bind(this);
   }
 
-  async put(id: string, bytes: Uint8Array): Promise<void> {
+  store(name: string): SecretStore {
+    requireText("the name of a secret store", name);
+    return new HomeSecrets(this, name);
+  }
+
+  async put(name: string, id: string, bytes: Uint8Array): Promise<void> {
     const open = this.#open;
-    const mark = this.#markOf(id);
+    const mark = this.#markOf(name, id);
     const secret = copyOf(bytes);
     try {
-      await open.ready();
-      await inTurn(open, () => {
+      await ready(open);
+      await this.#inTurn(() => {
         open.require("storing a secret", MEMBER);
         open.storage.secrets.put(mark, secret);
       });
@@ -63,47 +66,61 @@ export class HomeSecrets implements SecretStore {
     await open.storage.disk.files.written?.();
   }
 
-  async take(id: string): Promise<Uint8Array | undefined> {
+  async take(name: string, id: string): Promise<Uint8Array | undefined> {
     const open = this.#open;
     const { secrets, lastRestore, disk } = open.storage;
-    const mark = this.#markOf(id);
+    const mark = this.#markOf(name, id);
     const mayTake = (): boolean => {
-      if (open.standing === "restoring") return false;
+      if (open.standing().name === "restoring") return false;
       open.require("taking a secret", MEMBER);
       return secrets.has(mark);
     };
     // `put` waits for the same, so the two take effect in the order of the calls.
-    if (open.standing !== "restoring") await open.ready();
-    if (!(await inTurn(open, mayTake))) return undefined;
-    await ruleOutRestore(open);
+    if (open.standing().name !== "restoring") await ready(open);
+    if (!(await this.#inTurn(mayTake))) return undefined;
+    await (this.#restoreCheck ??= this.#checkForRestore());
     const restore = lastRestore.id;
-    const secret = await inTurn(open, () => (mayTake() ? secrets.take(mark) : undefined));
+    const secret = await this.#inTurn(() => (mayTake() ? secrets.take(mark) : undefined));
     // In a browser, this rejects if another page has opened the device, and so still has the secret.
     await disk.files.written?.();
     return lastRestore.id === restore ? secret : undefined;
   }
 
-  #markOf(id: string): string {
+  #markOf(name: string, id: string): string {
     requireText("the id of a secret", id);
-    return this.#open.storage.secrets.markOf(this.#name, id);
+    return this.#open.storage.secrets.markOf(name, id);
+  }
+
+  async #checkForRestore(): Promise<void> {
+    let isRuledOut = false;
+    try {
+      isRuledOut = await ruleOutRestore(this.#open);
+    } finally {
+      if (!isRuledOut) this.#restoreCheck = undefined;
+    }
+  }
+
+  /** Lets other work run between the steps. */
+  #inTurn<Result>(step: () => Result): Promise<Result> {
+    const { clock } = this.#open;
+    return this.#oneByOne(async () => {
+      this.#steps += 1;
+      if (this.#steps % STEPS_BETWEEN_PAUSES === 0)
+        await new Promise<void>((resolve) => clock.at(clock.epoch() + 1, resolve, "deadline"));
+      return step();
+    });
   }
 }
 
-const queues = new WeakMap<
-  OpenDevice,
-  { readonly run: ReturnType<typeof oneByOne>; steps: number }
->();
+/** A class, so that a session never stores it with the plain data of its `inputs`. Its methods also work when destructured. */
+class HomeSecrets implements SecretStore {
+  readonly put: SecretStore["put"];
+  readonly take: SecretStore["take"];
 
-/** Runs the steps of all of a device's stores in order, and lets other work run in between. */
-function inTurn<Result>(open: OpenDevice, step: () => Result): Promise<Result> {
-  const { clock } = open;
-  const queue = getOrMake(queues, open, () => ({ run: oneByOne(), steps: 0 }));
-  return queue.run(async () => {
-    queue.steps += 1;
-    if (queue.steps % STEPS_BETWEEN_PAUSES === 0)
-      await new Promise<void>((resolve) => clock.at(clock.epoch() + 1, resolve, "deadline"));
-    return step();
-  });
+  constructor(secrets: SingleUseSecrets, name: string) {
+    this.put = (id, bytes) => secrets.put(name, id, bytes);
+    this.take = (id) => secrets.take(name, id);
+  }
 }
 
 function requireText(subject: string, value: unknown): void {

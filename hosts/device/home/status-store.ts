@@ -16,11 +16,10 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { trySync } from "../../../runtime/ledger/try-sync.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
-import type { Losses } from "../members/lost.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { StatusPromise } from "./status-promise.ts";
 import { subscribedValues, statusOf } from "./status.ts";
-import type { HomeChange, HomeStatus } from "./status.ts";
+import type { HomeChange, HomeStatus, StatusSources } from "./status.ts";
 
 interface Subscriber {
   readonly listener: (change: HomeChange) => void;
@@ -34,9 +33,8 @@ interface Subscriber {
 }
 
 export class StatusStore {
-  readonly #open: OpenDevice;
-  /** The source of the reports of lost devices, which are part of the status. */
-  readonly #losses: Losses;
+  readonly #open: DeviceContext;
+  readonly #sources: StatusSources;
   readonly #subscribers = new Set<Subscriber>();
   /**
    * The cache, in the form of the promise that `Home.status()` returns. Synchronous readers take
@@ -71,11 +69,13 @@ export class StatusStore {
   #next: Promise<HomeStatus> | undefined;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(open: OpenDevice, losses: Losses) {
+  /** @param watchSteps calls back after each ledger event, and each step of a session on this device */
+  constructor(sources: StatusSources, watchSteps: (listener: () => void) => void) {
+    const { open, documents } = sources;
     this.#open = open;
-    this.#losses = losses;
+    this.#sources = sources;
     const emptyStatus = {
-      standing: open.standing,
+      standing: open.standing().name,
       keys: [],
       recoverable: false,
       guardians: [],
@@ -83,12 +83,13 @@ export class StatusStore {
       recoveries: [],
       pending: [],
     };
-    this.#current = new StatusPromise(statusOf(open, losses, emptyStatus));
+    this.#current = new StatusPromise(statusOf(sources, emptyStatus));
     open.watch(() => this.#noteChanges());
-    open.activity.watch(() => this.#invalidate());
+    open.reconciler.watch(() => this.#invalidate());
+    documents.watch(() => this.#invalidate());
     // Session steps can change only the `waitingFor` of pending entries, so refresh only if there
     // are any.
-    open.steps.watch(() => this.#hasPendingWork() && this.#invalidate());
+    watchSteps(() => this.#hasPendingWork() && this.#invalidate());
   }
 
   /**
@@ -158,7 +159,7 @@ export class StatusStore {
     const open = this.#open;
     this.#next = undefined;
     try {
-      const status = statusOf(open, this.#losses, await open.account.status());
+      const status = statusOf(this.#sources, await open.account.status());
       const text = JSON.stringify(status);
       this.#isStale &&= !this.#isUpToDate();
       if (text === this.#publishedJson && isUnmodified(this.#current.value, text))
@@ -199,7 +200,7 @@ export class StatusStore {
    * Queues a change for each part of the state that differs from what the subscriber was last sent.
    */
   #enqueue({ seen, queue }: Subscriber): void {
-    for (const change of subscribedValues(this.#open, this.#losses)) {
+    for (const change of subscribedValues(this.#sources)) {
       const before = seen.get(change.kind);
       const now = encode(present(change));
       if (before === undefined || !equalBytes(before, now)) queue.push(change);

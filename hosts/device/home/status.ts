@@ -3,13 +3,13 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../../runtime/index.ts";
 import type { AccountStatus } from "../account/status.ts";
-import type { RestoreNeed } from "../context/catch-up.ts";
-import { documentCustody } from "../documents/custody.ts";
+import type { RestoreNeed } from "../account/standing.ts";
+import type { DocumentCustody } from "../documents/custody.ts";
 import { forksIn } from "../members/forks.ts";
 import type { AccountFork } from "../members/forks.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import type { LossStatus, Losses } from "../members/lost.ts";
-import type { OrphanStatus } from "../context/orphans.ts";
+import type { KeptOrphans, OrphanStatus } from "../sessions/orphans.ts";
 import { pendingMembership } from "../members/left-behind.ts";
 import { liveMembers } from "../account/sharing.ts";
 
@@ -60,34 +60,37 @@ export type HomeChange =
   | { readonly kind: "restoring"; readonly restoring: RestoreNeed | undefined }
   | { readonly kind: "status"; readonly status: HomeStatus };
 
+/** The parts that a device's status describes. */
+export interface StatusSources {
+  readonly open: DeviceContext;
+  readonly losses: Losses;
+  readonly documents: DocumentCustody;
+  readonly orphans: KeptOrphans;
+}
+
 /**
  * Completes the account's `status` with this device's view: members, connections, reports of lost
  * devices, and further pending work.
  */
-export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus): HomeStatus {
-  const { ledger, device, network, relay, catchUp } = open;
+export function statusOf(sources: StatusSources, status: AccountStatus): HomeStatus {
+  const { open, losses } = sources;
+  const { ledger, device, network, relay } = open;
   const { quorum } = ledger.state.constitution;
   const online = new Set([device.id, ...network.connected]);
-  const documents = documentCustody(open).status();
-  const membership = pendingMembership(open);
+  const documents = sources.documents.status();
   // A member that has missed a change of membership cannot know what the guardians hold, so it must
   // not report `recoverable`.
   const knowsLatestMembership =
-    membership.length === 0 && losses.status().every(({ confirmed }) => !confirmed);
-  const { standing } = open;
-  const orphans = open.orphans.status;
+    pendingMembership(open).length === 0 && losses.status().every(({ confirmed }) => !confirmed);
+  const { name: standing, restoring } = open.standing();
+  const orphans = sources.orphans.status;
   const isSafe = knowsLatestMembership && !documents.isAtRisk;
-  const more = [...losses.pending(), ...membership, ...documents.pending];
   return {
     ...status,
     standing,
     recoverable: status.recoverable && isSafe,
     kits: status.kits.map((kit) => ({ ...kit, recoverable: kit.recoverable && isSafe })),
-    pending: [
-      ...status.pending,
-      ...open.reconciler.shown(),
-      ...(standing === "removed" ? [] : more),
-    ],
+    pending: [...status.pending, ...(standing === "removed" ? [] : documents.pending)],
     members: liveMembers(ledger).map(({ id, kind }) => ({
       id,
       kind,
@@ -99,7 +102,7 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
     losses: losses.status(),
     forks: forksIn(ledger),
     ...(orphans.length > 0 && { orphans }),
-    ...present({ restoring: catchUp?.need, restoreId: open.storage.lastRestore.id }),
+    ...present({ restoring: restoring?.need, restoreId: open.storage.lastRestore.id }),
   };
 }
 
@@ -107,13 +110,13 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
  * Returns the current value of every kind of `HomeChange` except `status`. The caller compares them
  * with earlier values to find what has changed.
  */
-export function subscribedValues(open: OpenDevice, losses: Losses): readonly HomeChange[] {
+export function subscribedValues({ open, losses }: StatusSources): readonly HomeChange[] {
   return [
     { kind: "members", members: open.ledger.state.constitution.members },
     { kind: "keys", keys: open.ledger.state.constitution.keys },
     { kind: "connections", connected: open.network.connected.toSorted() },
     { kind: "losses", losses: losses.status() },
     { kind: "forks", forks: forksIn(open.ledger) },
-    { kind: "restoring", restoring: open.catchUp?.need },
+    { kind: "restoring", restoring: open.standing().restoring?.need },
   ];
 }

@@ -1,7 +1,7 @@
 /** Hands a device over to another tab that has asked for it. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isSuperseded } from "../../../runtime/platform/tab-database.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { closeTimeoutMs } from "../folder/options.ts";
 
 export function takenOver(): ProtocolError {
@@ -28,7 +28,7 @@ export function unlessSuperseded(onError: (error: unknown) => void): (error: unk
  * own data, for which it may need the device. If the other tab has already opened the device, as
  * while this page was in the back/forward cache, the device is closing when `onTakeOver` runs.
  */
-export async function handOver(open: OpenDevice, close: () => Promise<void>): Promise<void> {
+export async function handOver(open: DeviceContext, close: () => Promise<void>): Promise<void> {
   const { options, clock } = open;
   const { onError, onTakeOver = () => onError(takenOver()) } = options;
   if (open.closing.aborted) return;

@@ -12,7 +12,6 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { ifDeviceIsLost } from "../account/advice.ts";
 import { PEER_WAIT, voterIds } from "../account/calls.ts";
 import type { CallOptions } from "../account/calls.ts";
-import { partsOf } from "../account/device.ts";
 import { WEEK } from "../account/key-change/context.ts";
 import {
   issuedKits,
@@ -30,10 +29,16 @@ import { beforeAdmission } from "../account/recovery/admission.ts";
 import { MEMBER, whileMember } from "../account/refusal.ts";
 import { readRecords } from "../account/secret-records.ts";
 import { idsOf, liveMembers } from "../account/sharing.ts";
-import type { RelayConnection } from "../network/relay.ts";
-import { documentCustody } from "../documents/custody.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
-import { READING_RELAY } from "../context/lifecycle.ts";
+import type { RelayConnection } from "../network/account-relay.ts";
+import type { DocumentCustody } from "../documents/custody.ts";
+import type { DeviceContext } from "../context/device-context.ts";
+import {
+  READING_RELAY,
+  awaitRelease,
+  readyAfterReading,
+  untilRead,
+  callUntil,
+} from "../context/waits.ts";
 import { boardHash } from "./card-log.ts";
 import { withKitView } from "./look-up.ts";
 import type { KitView } from "./look-up.ts";
@@ -78,13 +83,16 @@ const MAKING = "making a recovery kit";
 /** The most epochs that a call waits for a kit's records to reach the relay. */
 const UPLOAD_WAIT = 20;
 
-export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Promise<RecoveryKit> {
+export async function makeRecoveryKit(
+  open: DeviceContext,
+  options: KitOptions,
+): Promise<RecoveryKit> {
   const { ledger, device, time } = open;
   const cooldown = cooldownIn(options, open);
-  await open.readyAfterReading(options.signal);
+  await readyAfterReading(open, options.signal);
   open.require(MAKING);
   const relay = requireRelay(open);
-  await open.untilRead(() => relay.isConnected(), options.signal, PEER_WAIT);
+  await untilRead(open, () => relay.isConnected(), options.signal, PEER_WAIT);
   open.requireOpen();
   throwIfCancelled(options.signal);
   if (!relay.isConnected())
@@ -94,7 +102,7 @@ export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Pr
   const sealingKey = await sealingKeyOf(sealing);
   const id = kitId(signing.publicKey, cooldown);
   const member: Member = { id, kind: "guardian", signingKey: signing.publicKey };
-  const anchor = await whileMember(partsOf(open.account), MAKING, options.signal, (signal) =>
+  const anchor = await whileMember(open.account, MAKING, options.signal, (signal) =>
     addKit(open, member, signal),
   );
   open.requireOpen();
@@ -111,7 +119,7 @@ export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Pr
   return { id, words: wordsOf(seed), relay: relay.place().url };
 }
 
-function cooldownIn(options: KitOptions, open: OpenDevice): number {
+function cooldownIn(options: KitOptions, open: DeviceContext): number {
   if (typeof options !== "object")
     throw open.error("InvalidInput", "the options are not an object", 'Pass { cooldown: "2d" }');
   const { cooldown = "0s" } = options;
@@ -119,7 +127,7 @@ function cooldownIn(options: KitOptions, open: OpenDevice): number {
   return epochsOfDuration("cooldown", cooldown, open.time, { min: 0, max: 2 ** 30 });
 }
 
-function unsentError(open: OpenDevice, id: string): ProtocolError {
+function unsentError(open: DeviceContext, id: string): ProtocolError {
   const again = `call revokeKit for the unfinished ${id}, and make another`;
   if (open.relay?.accountChannel.storedSets.isRefused !== true)
     return open.error(
@@ -137,12 +145,12 @@ function unsentError(open: OpenDevice, id: string): ProtocolError {
 }
 
 /** Has the account vote for the kit, and returns the hash of the constitution that adds it. */
-async function addKit(open: OpenDevice, kit: Member, signal: AbortSignal): Promise<string> {
+async function addKit(open: DeviceContext, kit: Member, signal: AbortSignal): Promise<string> {
   const { ledger, time } = open;
   for (let isFirst = true; ; isFirst = false) {
     const { hash } = ledger.state.constitution;
     const members = idsOf(liveMembers(ledger));
-    await open.requireRelease(MAKING, members, OLDEST_RELEASE, signal);
+    await awaitRelease(open, MAKING, members, OLDEST_RELEASE, signal);
     await requireQuorum(open, signal);
     if (isFirst) kitConsents.write(open, { signingKey: kit.signingKey });
     try {
@@ -155,32 +163,33 @@ async function addKit(open: OpenDevice, kit: Member, signal: AbortSignal): Promi
   }
 }
 
-async function requireQuorum(open: OpenDevice, signal: AbortSignal): Promise<void> {
+async function requireQuorum(open: DeviceContext, signal: AbortSignal): Promise<void> {
   const { ledger, device, network } = open;
   const offline = (): readonly string[] =>
     voterIds(open).filter((id) => id !== device.id && !network.connected.includes(id));
   const hasQuorum = (): boolean =>
     voterIds(open).length - offline().length >= ledger.state.constitution.quorum;
   const describe = () => ({ kind: "call", subject: MAKING, waitingFor: offline() });
-  const isOnline = await open.callUntil(hasQuorum, PEER_WAIT, describe, signal);
+  const isOnline = await callUntil(open, hasQuorum, PEER_WAIT, describe, signal);
   open.requireOpen();
   throwIfCancelled(signal);
   if (isOnline) return;
   throw open.error(
     "Timeout",
     `${MAKING} needs the consent of ${ledger.state.constitution.quorum} devices, and ${offline().join(", ")} did not come online`,
-    `Bring them online, and try again. ${ifDeviceIsLost(partsOf(open.account))}`,
+    `Bring them online, and try again. ${ifDeviceIsLost(open.account)}`,
     offline(),
   );
 }
 
 export async function checkKit(
-  open: OpenDevice,
+  open: DeviceContext,
+  documents: DocumentCustody,
   words: string | readonly string[],
   { id, signal }: CheckKitOptions,
 ): Promise<boolean> {
   const secrets = kitSecrets(seedOf(words));
-  await open.readyAfterReading(signal);
+  await readyAfterReading(open, signal);
   open.require("checking a recovery kit", MEMBER);
   const { ledger, time } = open;
   const kit = allKits(ledger.state.constitution).find(({ signingKey }) =>
@@ -206,15 +215,15 @@ export async function checkKit(
       throw error;
     },
   );
-  const hasDocuments = await documentCustody(open).verify(signal);
+  const hasDocuments = await documents.verify(signal);
   open.requireOpen();
   throwIfCancelled(signal);
   return hasKeys && hasDocuments;
 }
 
 /** Returns true if the kit finds this device's membership and channel, and opens every key. */
-async function opensAll(open: OpenDevice, view: KitView): Promise<boolean> {
-  const context = partsOf(open.account);
+async function opensAll(open: DeviceContext, view: KitView): Promise<boolean> {
+  const context = open.account;
   // A recovery's new device is no member for the kit until that recovery commits.
   const { hash, keys } = (beforeAdmission(open.ledger) ?? open.ledger.state).constitution;
   if (view.ledger.state.constitution.hash !== hash) return false;
@@ -227,12 +236,12 @@ async function opensAll(open: OpenDevice, view: KitView): Promise<boolean> {
 
 /** Removes the kit, and waits until the relay shows that, and briefly for a new channel key. */
 export async function revokeKit(
-  open: OpenDevice,
+  open: DeviceContext,
   upkeep: KitUpkeep,
   id: string,
   { abandonKeys, ...options }: RevokeKitOptions,
 ): Promise<void> {
-  const account = await open.readyAfterReading(options.signal);
+  const account = await readyAfterReading(open, options.signal);
   open.require("revoking a recovery kit");
   const { ledger, relay } = open;
   if (!idsOf(allKits(ledger.state.constitution)).includes(id))
@@ -242,10 +251,10 @@ export async function revokeKit(
       `Pass one of these ids: ${idsOf(kitMembers(ledger)).join(", ") || "there are none"}`,
     );
   if (abandonKeys !== true) requireSpareKit(open, id);
-  await account.removeDevice(id, options);
+  await account.keyChanges.removeDevice(id, options);
   const isDone = (): boolean =>
     relay?.place().left === ledger.state.constitution.former.length &&
-    partsOf(account).dataKeys.currentIds().length > 0 &&
+    account.dataKeys.currentIds().length > 0 &&
     relay.accountChannel.storedSets.isComplete &&
     upkeep.isIdle;
   await untilUploaded(open, isDone, options.signal);
@@ -260,8 +269,8 @@ export async function revokeKit(
   );
 }
 
-function requireSpareKit(open: OpenDevice, id: string): void {
-  const keysets = keysOnlyIn(partsOf(open.account), id);
+function requireSpareKit(open: DeviceContext, id: string): void {
+  const keysets = keysOnlyIn(open.account, id);
   if (keysets.length === 0) return;
   const recovery =
     stateAtRelay(open, id) === "diverged"
@@ -274,14 +283,14 @@ function requireSpareKit(open: OpenDevice, id: string): void {
   );
 }
 
-function stateAtRelay(open: OpenDevice, id: string): KitAtRelay {
+function stateAtRelay(open: DeviceContext, id: string): KitAtRelay {
   const kit = kitsOf(open.ledger).find((one) => one.id === id);
-  return (kit && open.kitAtRelay?.(kit)) ?? "unsent";
+  return kit === undefined ? "unsent" : open.account.home.kitAtRelay(kit);
 }
 
 /** Returns true if the relay has all that the kit needs, or no upload would help. */
-function isUploadSettled(open: OpenDevice, id: string): Awaitable<boolean> {
-  const context = partsOf(open.account);
+function isUploadSettled(open: DeviceContext, id: string): Awaitable<boolean> {
+  const context = open.account;
   const state = stateAtRelay(open, id);
   return (
     state === "diverged" || (state === "stored" && hasEverything(context, context.dataKeys, id))
@@ -290,7 +299,7 @@ function isUploadSettled(open: OpenDevice, id: string): Awaitable<boolean> {
 
 /** Waits for the condition while the relay is connected, and uploads the recovery set meanwhile without its usual delay. */
 async function untilUploaded(
-  open: OpenDevice,
+  open: DeviceContext,
   condition: () => Awaitable<boolean>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -304,7 +313,7 @@ async function untilUploaded(
     return condition();
   };
   const watch = (wake: () => void): (() => void) => {
-    const stops = [open.watch(wake), open.activity.watch(wake)];
+    const stops = [open.watch(wake), open.reconciler.watch(wake)];
     return () => stops.forEach((stop) => stop());
   };
   const deadline = { time, epoch: time.epoch() + UPLOAD_WAIT };
@@ -313,7 +322,7 @@ async function untilUploaded(
   );
 }
 
-function requireRelay({ relay }: OpenDevice): RelayConnection {
+function requireRelay({ relay }: DeviceContext): RelayConnection {
   if (relay?.client.logs?.() === undefined) throw noLogsError();
   return relay;
 }

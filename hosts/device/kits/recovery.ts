@@ -10,7 +10,6 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { SessionRun, SignedEvent } from "../../../runtime/index.ts";
 import { cooldownOfKit } from "../../../runtime/account/kit.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
-import { partsOf } from "../account/device.ts";
 import { ROUND_TRIP } from "../account/key-change/context.ts";
 import { ableHolders } from "../account/key-change/targets.ts";
 import { openDataKeys, openKey } from "../account/kits/open-keys.ts";
@@ -21,7 +20,7 @@ import { beforeAdmission } from "../account/recovery/admission.ts";
 import { isVetoed } from "../account/recovery/progress.ts";
 import { isSuperseded } from "../account/recovery/superseded.ts";
 import { idsOf } from "../account/sharing.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { withKitView } from "./look-up.ts";
 import type { KitView } from "./look-up.ts";
 import { KitSponsor } from "./sponsor.ts";
@@ -31,6 +30,8 @@ import { backoff } from "../../../runtime/time/backoff.ts";
 import type { DueWork } from "../account/reconcile.ts";
 import { isIssued, issuedKits } from "../account/kit-records/notes.ts";
 import { switchesNotYetAt } from "../account/recovery-set/relay-switches.ts";
+import { ON_MEMBERS } from "../account/reconcile.ts";
+import { hasReadRelay, until, untilRead } from "../context/waits.ts";
 
 /** Epochs before the second attempt to read the relay. The pause then grows. */
 const RETRY = { first: 4, max: 600 };
@@ -54,21 +55,24 @@ const EXPIRED = {
 type Failure = Pick<ProtocolError, "reason" | "what">;
 
 /** Continues this device's recovery from a kit, if it has one. Resolves once that has begun, or after a short wait. */
-export async function resumeKitRecovery(open: OpenDevice): Promise<void> {
+export async function resumeKitRecovery(open: DeviceContext): Promise<KitRecovery | undefined> {
   const { store } = open.storage;
-  if (!hasSeed(store)) return;
+  if (!hasSeed(store)) return undefined;
   const recovery = new KitRecovery(open, loadSeed(store));
-  open.cancelKitRecovery = () => recovery.cancel();
   open.reconciler.add({
     kind: "recovery",
-    on: "all",
-    due: () => (recovery.isOver() || open.standing === "restoring" ? [] : recovery.due()),
+    on: [...ON_MEMBERS, "removed"],
+    watch: (wake) => open.watch(wake),
+    // The status shows the session, and the waits for the relay.
+    pending: () => [],
+    due: () => (recovery.isOver() ? [] : recovery.due()),
   });
-  await open.until(() => recovery.hasBegun, START_WAIT);
+  await until(open, () => recovery.hasBegun, START_WAIT);
+  return recovery;
 }
 
-class KitRecovery {
-  readonly #open: OpenDevice;
+export class KitRecovery {
+  readonly #open: DeviceContext;
   readonly #secrets: KitSecrets;
   #stored: StoredSeed;
   #state: "running" | "withdrawing" | "over" = "running";
@@ -76,7 +80,7 @@ class KitRecovery {
   /** The commit in progress. It may succeed even if the session fails meanwhile. */
   #committing: Promise<Failure | undefined> | undefined;
 
-  constructor(open: OpenDevice, stored: StoredSeed) {
+  constructor(open: DeviceContext, stored: StoredSeed) {
     this.#open = open;
     this.#stored = stored;
     this.#secrets = kitSecrets(stored.seed);
@@ -104,7 +108,7 @@ class KitRecovery {
     if (this.isOver()) return;
     this.#state = "withdrawing";
     this.#session?.cancel(WITHDRAWN.what);
-    if (await this.#open.untilRead(() => this.isOver())) return;
+    if (await untilRead(this.#open, () => this.isOver())) return;
     const todo = "Connect this device, and call cancelRecovery again";
     throw this.#open.error("Timeout", "withdrawing the recovery needs the relay", todo);
   }
@@ -129,8 +133,7 @@ class KitRecovery {
     const open = this.#open;
     const id = await this.#visit((view) => this.#finishIfCommitted(view).then(() => view.id));
     if (this.isOver()) return undefined;
-    const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
-    await open.untilRead(hasRead, undefined, Infinity);
+    await untilRead(open, () => hasReadRelay(open), undefined, Infinity);
     open.requireOpen();
     this.#warnOfOtherRelay();
     const sponsor: KitSponsor = new KitSponsor(open, {
@@ -155,11 +158,11 @@ class KitRecovery {
       .finally(() => open.notify());
     open.notify();
     const hasEnded = (): boolean => outcome !== undefined || this.isOver();
-    await open.until(hasEnded, 3 * cooldownOfKit(id) + STALL);
+    await until(open, hasEnded, 3 * cooldownOfKit(id) + STALL);
     const refusal = await this.#committing?.catch(() => undefined);
     open.requireOpen();
     if (!hasEnded() && refusal === undefined) return "stalled";
-    await open.until(() => outcome !== undefined, WIND_DOWN);
+    await until(open, () => outcome !== undefined, WIND_DOWN);
     open.requireOpen();
     if (!this.isOver()) await this.#visit((view) => this.#finishIfCommitted(view));
     if (open.time.epoch() >= (run.session.expires ?? Infinity)) return EXPIRED;
@@ -182,7 +185,7 @@ class KitRecovery {
   /** Appends the kit's endorsement to the succession. It is the commit if no rival is before it. */
   #commit(sponsor: KitSponsor, attempt: RecoveryAttempt | undefined): Promise<Failure | undefined> {
     const { ledger, time, account } = this.#open;
-    const { recoveries, recoverySet } = partsOf(account);
+    const { recoveries, recoverySet } = account;
     return this.#visit(async (view) => {
       await this.#finishIfCommitted(view);
       if (this.isOver()) return undefined;
@@ -229,7 +232,7 @@ class KitRecovery {
   /** Stores the data keys, and each key of which the remaining members hold too few shares. */
   async #takeKeys(view: KitView, remaining: readonly string[]): Promise<void> {
     const { ledger, device, account, options } = this.#open;
-    const context = partsOf(account);
+    const context = account;
     await context.rewrap.adopt(await openDataKeys(view));
     for (const key of ledger.state.constitution.keys) {
       const { keyset, groupKey } = key;
@@ -255,7 +258,7 @@ class KitRecovery {
     open.requireOpen();
     eraseSeed(open.storage.store);
     this.#state = "over";
-    open.account.reconcile();
+    open.reconciler.retry();
     open.notify();
   }
 
@@ -281,7 +284,7 @@ class KitRecovery {
       storedSets.flush();
       return storedSets.isComplete || storedSets.isRefused || accountChannel.isSuperseded;
     };
-    await open.untilRead(isStored, undefined, epochs);
+    await untilRead(open, isStored, undefined, epochs);
     open.requireOpen();
   }
 
@@ -314,7 +317,7 @@ class KitRecovery {
         }
         const wasConnected = open.relay?.isConnected();
         open.notify();
-        await open.until(() => open.relay?.isConnected() !== wasConnected, backoff(tries, RETRY));
+        await until(open, () => open.relay?.isConnected() !== wasConnected, backoff(tries, RETRY));
         open.requireOpen();
       }
     } finally {

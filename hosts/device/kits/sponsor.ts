@@ -15,7 +15,6 @@ import { votingKeyMade } from "../../../runtime/membership/voting-memory.ts";
 import type { Constitution, Device, SessionRun } from "../../../runtime/index.ts";
 import { endorse, endorsements } from "../../../runtime/membership/endorsement.ts";
 import { cooldownOfKit } from "../../../runtime/account/kit.ts";
-import { partsOf } from "../account/device.ts";
 import { WEEK } from "../account/key-change/context.ts";
 import type { KitSecrets } from "../account/kits/secrets.ts";
 import type { SuccessionLink } from "../account/kits/succession.ts";
@@ -23,7 +22,7 @@ import { rosterAfter } from "../account/recovery-log.ts";
 import type { RecoveryAttempt } from "../account/recovery-log.ts";
 import { kitSleepsSince } from "../account/recovery/cooldown.ts";
 import { abortedBy } from "../account/session-log.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 interface SponsorOptions {
   /** The kit's id. */
@@ -40,13 +39,13 @@ interface SponsorOptions {
 export class KitSponsor {
   /** The kit as an author. Its roles' journals share the new device's key store. */
   readonly device: Device;
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #options: SponsorOptions;
   readonly #agent: DeviceAgent;
   readonly #key: KeyShare;
   #session = "";
 
-  constructor(open: OpenDevice, options: SponsorOptions) {
+  constructor(open: DeviceContext, options: SponsorOptions) {
     const { ledger, time } = open;
     const { id, secrets, off } = options;
     this.#open = open;
@@ -69,7 +68,7 @@ export class KitSponsor {
   /** Withdraws the kit's open attempts, which would make it refuse another, and opens a session. */
   async start(lost: readonly string[]): Promise<SessionRun<unknown>> {
     const { ledger, device, time, account } = this.#open;
-    const { recoveries } = partsOf(account);
+    const { recoveries } = account;
     const invitations = this.#agent.invitations(recoveryProtocol);
     for (const other of recoveries.sessions.all()) {
       const isOpen =
@@ -116,13 +115,13 @@ export class KitSponsor {
   }
 
   #attempt(): RecoveryAttempt | undefined {
-    return partsOf(this.#open.account).recoveries.sessions.get(this.#session);
+    return this.#open.account.recoveries.sessions.get(this.#session);
   }
 
   /** Lets a veto or a change of the account end the run early. Without a cooldown, a thief's veto must not. */
   #supervised(run: SessionRun<unknown>, attempt = this.#attempt()): SessionRun<unknown> {
     if (attempt !== undefined && cooldownOfKit(this.device.id) > 0)
-      partsOf(this.#open.account).supervise(run, attempt);
+      this.#open.account.recovering.supervise(run, attempt);
     return run;
   }
 
@@ -141,7 +140,7 @@ export class KitSponsor {
     };
     const sleepsSince = (): number | undefined => {
       const attempt = this.#attempt();
-      return attempt && kitSleepsSince(partsOf(account), attempt);
+      return attempt && kitSleepsSince(account, attempt);
     };
     return { inputs, untilExpiry: true, sleepsSince };
   }

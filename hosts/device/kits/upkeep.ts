@@ -12,20 +12,27 @@ import type { LogClient } from "../../wire/log-client.ts";
 import { voterIds } from "../account/calls.ts";
 import { KITS_SESSION, issuedKits, kitsOf } from "../account/kit-records/notes.ts";
 import type { Kit, KitAtRelay } from "../account/kit-records/notes.ts";
-import { SUCCESSION_LOG, encodeLink, follow, isVoted } from "../account/kits/succession.ts";
-import { linksFrom, readLink } from "../account/kits/succession.ts";
+import {
+  SUCCESSION_LOG,
+  encodeLink,
+  follow,
+  isVoted,
+  linksFrom,
+  readLink,
+} from "../account/kits/succession.ts";
 import type { SuccessionLink } from "../account/kits/succession.ts";
 import type { DueWork } from "../account/reconcile.ts";
 import { beforeAdmission } from "../account/recovery/admission.ts";
 import { idsOf, lineageOf } from "../account/sharing.ts";
 import type { PositionStore } from "../disk/mailbox-position.ts";
 import { positionStore } from "../disk/positions.ts";
-import type { RelayConnection } from "../network/relay.ts";
-import { documentCustody } from "../documents/custody.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { RelayConnection } from "../network/account-relay.ts";
+import type { DocumentCustody } from "../documents/custody.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { DAY } from "../folder/options.ts";
 import { CARD_LOG, sealChannelKeys } from "./card-log.ts";
 import { PermanentLog } from "./permanent-log.ts";
+import { ON_MEMBERS } from "../account/reconcile.ts";
 
 /** What the device last saw at the relay, so that a kit also counts while it is offline. */
 interface LastSeen {
@@ -55,7 +62,8 @@ interface Missing {
 export class KitUpkeep {
   /** True if the relay has all that this device can post. */
   isIdle = false;
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
+  readonly #documents: DocumentCustody;
   readonly #lastSeen: PositionStore<LastSeen>;
   readonly #links = new WeakMap<Uint8Array, SuccessionLink | undefined>();
   /** The channel key as sealed to each kit, by `channelDigest`. */
@@ -64,12 +72,16 @@ export class KitUpkeep {
   /** The channel key under which this device has last filled the recovery set. */
   #filledUnder: string | undefined;
 
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext, documents: DocumentCustody) {
+    this.#documents = documents;
     this.#open = open;
     this.#lastSeen = positionStore(open.storage.store, "kit-position", lastSeen);
-    open.kitAtRelay = (kit) => this.#stateOf(kit);
     open.reconciler.add({
       kind: "kit",
+      on: [...ON_MEMBERS, "restoring"],
+      watch: (wake) => open.watch(wake),
+      // `reportKits` lists this work for each kit.
+      pending: () => [],
       due: () => {
         const due = this.#due();
         this.isIdle = due?.length === 0;
@@ -95,7 +107,7 @@ export class KitUpkeep {
     return isRemoved(tip) || !linksFrom(ledger, tip.hash).some(({ result }) => isRemoved(result));
   }
 
-  #stateOf(kit: Kit): KitAtRelay {
+  stateOf(kit: Kit): KitAtRelay {
     const { relay, ledger } = this.#open;
     if (relay === undefined || relay.accountChannel.moves.isReturning) return "unsent";
     const wasComplete = this.#lastSeen.load()?.complete.includes(this.#digest(kit, relay)) === true;
@@ -142,9 +154,9 @@ export class KitUpkeep {
 
   /** Returns `undefined` while the logs are being read. */
   #due(): readonly DueWork[] | undefined {
-    const { relay, ledger, time, standing } = this.#open;
+    const { relay, ledger, time } = this.#open;
     const client = relay?.client.logs?.();
-    if (relay === undefined || client === undefined || standing === "closed") return [];
+    if (relay === undefined || client === undefined) return [];
     if (allKits(ledger.state.constitution).length === 0) return [];
     const kits = kitsOf(ledger);
     const logs = this.#logsOn(client, relay, kits);
@@ -183,7 +195,7 @@ export class KitUpkeep {
       ?.proof.map(({ bytes }) => bytes);
     if (commit !== undefined)
       due.push(work(ledger.state.constitution.hash, async () => ledger.receive(commit, [])));
-    if (standing !== "voter") return due;
+    if (this.#open.standing().name !== "voter") return due;
     if (kits.length > 0) this.#fillRecoverySet(relay);
     relay.accountChannel.storedSets.discardSuperseded();
     const tips = new Set(paths.map(({ anchor, path }) => (path.at(-1)?.result ?? anchor).hash));
@@ -196,7 +208,7 @@ export class KitUpkeep {
 
   #reread(relay: RelayConnection): void {
     relay.accountChannel.storedSets.reread();
-    documentCustody(this.#open).recheck();
+    this.#documents.recheck();
   }
 
   /** Skips the usual wait for other authors after a key rotation, since a kit reads the new set at once. */

@@ -10,7 +10,7 @@ import { lossProof, lossReports } from "../../../runtime/membership/loss.ts";
 import { votedConstitutions } from "../../../runtime/membership/voted.ts";
 import { REJOIN } from "../account/refusal.ts";
 import { idsOf, lineageOf } from "../account/sharing.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { successorIn } from "../../../runtime/account/successor.ts";
 
 const BY_HAND =
@@ -61,7 +61,7 @@ function isOverruled(
 }
 
 /** Reports each new fork to `onError` once, and saves this device's side of it. */
-export function watchForks(open: OpenDevice): void {
+export function watchForks(open: DeviceContext): void {
   const { ledger, storage, options } = open;
   const reported = new Set<string>();
   open.watch(() => {
@@ -91,13 +91,14 @@ export function watchForks(open: OpenDevice): void {
  * @throws ProtocolError `InvalidInput` if it is of another account, omits this device, or undoes a
  * change
  */
-export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void {
+export function requireAdoptable(open: DeviceContext, roster: AccountRoster): void {
   const fault = reasonToRefuse(open, roster);
   if (fault === undefined) return;
   throw open.error(
     "InvalidInput",
     `this roster ${fault}`,
-    open.standing === "removed" || !idsOf(roster.constitution.members).includes(open.device.id)
+    open.standing().name === "removed" ||
+      !idsOf(roster.constitution.members).includes(open.device.id)
       ? `If this device was removed, ${REJOIN}. Otherwise make the roster ${BY_HAND}`
       : `Make it ${BY_HAND}`,
   );
@@ -108,7 +109,7 @@ export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void 
  * may.
  */
 function reasonToRefuse(
-  { ledger, device, storage }: OpenDevice,
+  { ledger, device, storage }: DeviceContext,
   { account, constitution: next }: AccountRoster,
 ): string | undefined {
   const { constitution: current } = ledger.state;

@@ -17,15 +17,21 @@ import { epochsOf } from "../../../runtime/time/durations.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import { voterIds } from "../account/calls.ts";
-import { partsOf } from "../account/device.ts";
 import { requireVotes } from "../account/outdated.ts";
 import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, InviteContext } from "../network/invitation.ts";
 import { devicesAhead, leftBehindError } from "./left-behind.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { DAY } from "../folder/options.ts";
 import { relayAccess } from "../folder/platform.ts";
+import {
+  hasReadRelay,
+  mayComplete,
+  ready,
+  readyAfterReading,
+  untilRead,
+} from "../context/waits.ts";
 
 /** Options of `Home.invite` and `Home.recover`. @tier everyday */
 export interface InviteOptions {
@@ -45,14 +51,14 @@ export interface DeviceRecovery extends DeviceInvitation {
 }
 
 export class DeviceInvitations {
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #invitations = new Set<DeviceInvitation>();
 
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext) {
     this.#open = open;
     // Nobody can join through a removed device, so do not keep a joiner waiting.
     open.watch(() => {
-      if (this.#invitations.size > 0 && open.standing === "removed")
+      if (this.#invitations.size > 0 && open.standing().name === "removed")
         this.close().catch(open.options.onError);
     });
   }
@@ -69,18 +75,19 @@ export class DeviceInvitations {
         "the kind of member is invalid",
         'Pass "device" or "guardian", then the options',
       );
-    await open.ready(options.signal);
+    await ready(open, options.signal);
     open.require("inviting");
-    await requireVotes(partsOf(open.account), "inviting", options.signal);
+    await requireVotes(open.account, "inviting", options.signal);
     return this.#createInvitation(options, async ({ id, signingKey, votingKey }, pending) => {
       const card = { id, signingKey };
       const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
       await this.#approve(member, pending);
       for (;;) {
-        const { keeper, constitution } = await open.ready(pending.signal);
+        const { keeper } = await ready(open, pending.signal);
+        const { constitution } = open.ledger.state;
         open.require("inviting");
         try {
-          return await open.mayComplete(keeper.change({ add: [member] }, pending));
+          return await mayComplete(open, keeper.change({ add: [member] }, pending));
         } catch (error) {
           // If another change was adopted first, loop to propose this one on top of it.
           if (pending.signal.aborted || open.ledger.state.constitution.hash === constitution.hash)
@@ -107,7 +114,7 @@ export class DeviceInvitations {
         "recover takes a list of the owner's lost devices",
         'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
       );
-    await (await open.readyAfterReading(options.signal)).requireRecovering();
+    await (await readyAfterReading(open, options.signal)).sponsor.requireSponsoring();
     if (open.options.policy?.recovery?.isWanted === undefined)
       throw open.error(
         "InvalidState",
@@ -123,21 +130,21 @@ export class DeviceInvitations {
         `the account has no device '${unknown}'`,
         `Name the lost ones among ${voters.map(({ id }) => id).join(", ")}`,
       );
-    await partsOf(open.account).requireCurrentRecoverers(lost, options.signal);
+    await open.account.sponsor.requireCurrent(lost, options.signal);
     /** The new device's voting key by its id, filled in when the device joins. */
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#createInvitation(options, async (member, pending) => {
       await requireRelayRead(open);
       await this.#approve(member, pending);
       // Withdraw from any earlier attempt, which also drops its new device from this roster.
-      await open.account.cancelRecovery();
+      await open.account.sponsor.cancel();
       this.#requireNoMissedChange(lost);
       add[member.id] = member.votingKey;
       // Add the new device to this guardian's own roster, as a member without a vote.
       while (ledger.state.member(member.id) === undefined) {
         open.requireOpen();
         const roster = recoveringRoster(ledger, [member]);
-        await open.account.prepareRecovery(roster);
+        await open.account.recovering.admission.begin(roster);
         // Adopt only if the constitution is unchanged. A guardian that is catching up may have
         // adopted another during the await.
         if (roster.constitution.previous === ledger.state.constitution.hash)
@@ -151,14 +158,14 @@ export class DeviceInvitations {
         waitingFor: [],
         error: "Waiting for the owner to pass the code to joinAccount",
       };
-      await invitation.joined.finally(partsOf(open.account).reconciler.show(() => pending));
+      await invitation.joined.finally(open.reconciler.show(() => pending));
       const { signal } = options;
       const remove = lost ?? ledger.state.constitution.voters.map(({ id }) => id);
       // `threshold` applies among the new devices, of which there is only one.
-      await open.account.recover({ add, remove, threshold: 1, signal });
-      await open.account.recovered({ signal });
+      await open.account.sponsor.recover({ add, remove, threshold: 1, signal });
+      await open.account.recovering.completion.completed(signal);
     };
-    const recovered = open.mayComplete(recover());
+    const recovered = mayComplete(open, recover());
     recovered.catch(() => undefined);
     return { ...invitation, recovered };
   }
@@ -202,7 +209,7 @@ export class DeviceInvitations {
     const next = changedByHand(ledger, { add: [member] }).constitution;
     const proposal = { from: device.id, next, added: [member], removed: [], keys: [] };
     const wanted = { ledger, signal, isLate: (): boolean => signal.aborted };
-    const hide = partsOf(this.#open.account).reconciler.show(() => ({
+    const hide = this.#open.reconciler.show(() => ({
       kind: "join",
       subject: member.id,
       waitingFor: [device.id],
@@ -268,11 +275,9 @@ export class DeviceInvitations {
  * Returns the account's encoded data keys for a member that has just joined, or `undefined` if it
  * has no vote, as a guardian has none.
  */
-async function dataKeysFor(open: OpenDevice, id: string): Promise<Uint8Array | undefined> {
+async function dataKeysFor(open: DeviceContext, id: string): Promise<Uint8Array | undefined> {
   // Hand over no keys if the key file is damaged, which the account reports itself.
-  const keys = await partsOf(open.account)
-    .dataKeys.handover()
-    .catch(() => undefined);
+  const keys = await open.account.dataKeys.handover().catch(() => undefined);
   return voterIds(open).includes(id) ? keys : undefined;
 }
 
@@ -280,9 +285,8 @@ async function dataKeysFor(open: OpenDevice, id: string): Promise<Uint8Array | u
  * Waits until the device has read the account's events from the relay.
  * @throws ProtocolError `Timeout` if that takes too long
  */
-async function requireRelayRead(open: OpenDevice): Promise<void> {
-  const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
-  if (await open.untilRead(hasRead)) return;
+async function requireRelayRead(open: DeviceContext): Promise<void> {
+  if (await untilRead(open, () => hasReadRelay(open))) return;
   open.requireOpen();
   throw open.error(
     "Timeout",

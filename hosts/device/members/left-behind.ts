@@ -9,16 +9,21 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
-import { partsOf } from "../account/device.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import { isNewcomer } from "../network/channel/key-forward.ts";
 import type { ChannelNotice } from "../network/channel/notice.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { RememberedChange } from "./remembered-change.ts";
 import { guardiansOf } from "../account/sharing.ts";
 import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
 import { NOT_ADOPTED } from "../account/recovery/outcome.ts";
 import { otherVoters, voterIds } from "../account/calls.ts";
+import { ON_MEMBERS } from "../account/reconcile.ts";
+import { isBeforeRecovery } from "../context/restore.ts";
+import { until } from "../context/waits.ts";
+import type { DeviceStanding } from "../account/standing.ts";
+
+type RestoreState = Pick<DeviceStanding, "restoring">;
 
 /**
  * Epochs to wait for the votes or proof of a member's removal, after the resulting key rotation is
@@ -37,16 +42,20 @@ const ADOPT_ADVICE =
  * Returns the voters that have announced a removal unknown to this device. The list is empty while
  * the device may still learn of that removal by itself.
  */
-export function devicesAhead(open: OpenDevice): readonly string[] {
-  const ahead = open.relay?.accountChannel.board.aheadOfDevice() ?? [];
-  return ahead.length > 0 && cannotCatchUp(open) ? ahead : [];
+export function devicesAhead(open: DeviceContext): readonly string[] {
+  const ahead = announcers(open);
+  return ahead.length > 0 && cannotCatchUp(open, open.standing()) ? ahead : [];
+}
+
+function announcers({ relay }: DeviceContext): readonly string[] {
+  return relay?.accountChannel.board.aheadOfDevice() ?? [];
 }
 
 /**
  * Builds the error which says that the devices `ahead` have adopted a change that this device
  * cannot verify.
  */
-export function leftBehindError(open: OpenDevice, ahead: readonly string[]): ProtocolError {
+export function leftBehindError(open: DeviceContext, ahead: readonly string[]): ProtocolError {
   return open.error(
     "InvalidState",
     `${ahead.join(", ") || "the account"} adopted a membership change that this device cannot verify, such as a manual override`,
@@ -59,8 +68,8 @@ export function leftBehindError(open: OpenDevice, ahead: readonly string[]): Pro
  * Returns the entry for `status().pending` if this device has missed a membership change, or lacks
  * the relay channel's latest key.
  */
-export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
-  const error = open.missedChange?.();
+export function pendingMembership(open: DeviceContext): readonly PendingWork[] {
+  const error = open.standing().missedChange;
   if (error === undefined) return pendingChannelKey(open);
   return [
     { kind: "membership", subject: "roster", waitingFor: error.missing, error: error.message },
@@ -72,7 +81,7 @@ export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
  * that the account may have moved to another relay, since a move is announced under that key and
  * this device would not see it.
  */
-function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
+function pendingChannelKey(open: DeviceContext): readonly PendingWork[] {
   const accountChannel = open.relay?.accountChannel;
   if (accountChannel === undefined) return [];
   const { board, kept } = accountChannel;
@@ -90,29 +99,45 @@ function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
   return [{ kind: "channel-key", subject: "relay", waitingFor, error }];
 }
 
-/** Lets the device's standing show a missed change, and looks for that change's proof. */
-export function watchMembership(open: OpenDevice): void {
-  const remembered = new RememberedChange(open);
-  open.missedChange = () => {
-    // The account has never had the new device of a failed recovery, so it has missed nothing.
-    if (open.membership === "awaiting-recovery" && !open.wasRestored) return undefined;
-    return missedChangeError(open) ?? divergedError(open) ?? remembered.error();
-  };
-  open.watch(() => remembered.update(missedChangeError(open)));
-  open.reconciler.add({
-    kind: "membership",
-    due: () => {
-      const { hash } = open.ledger.state.constitution;
-      const run = (): Promise<void> => searchForProof(open, hash);
-      return isStuck(open) ? [{ subject: hash, waitingFor: [], run }] : [];
-    },
-  });
+/** Finds the change that this device has missed, for its standing, and looks for that change's proof. */
+export class MissedChanges {
+  readonly #open: DeviceContext;
+  readonly #remembered: RememberedChange;
+
+  constructor(open: DeviceContext) {
+    this.#open = open;
+    this.#remembered = new RememberedChange(open);
+    open.watch(() => this.#remembered.update(missedChangeError(open, open.standing())));
+    open.reconciler.add({
+      kind: "membership",
+      on: [...ON_MEMBERS, "restoring"],
+      watch: (wake) => open.watch(wake),
+      due: () => {
+        const { hash } = open.ledger.state.constitution;
+        const run = (): Promise<void> => searchForProof(open, hash);
+        return isStuck(open) ? [{ subject: hash, waitingFor: [], run }] : [];
+      },
+      pending: () => pendingMembership(open),
+    });
+  }
+
+  /** The standing rests on this, so nothing that it calls may ask for the standing. */
+  error(restore: RestoreState): ProtocolError | undefined {
+    return (
+      missedChangeError(this.#open, restore) ??
+      divergedError(this.#open) ??
+      this.#remembered.error()
+    );
+  }
 }
 
-function isStuck(open: OpenDevice): boolean {
+function isStuck(open: DeviceContext): boolean {
+  const standing = open.standing();
   return (
-    missedChangeError(open) !== undefined ||
-    (seesNoOtherVoter(open) && unadoptedAnnouncement(open) !== undefined && cannotCatchUp(open))
+    missedChangeError(open, standing) !== undefined ||
+    (seesNoOtherVoter(open) &&
+      unadoptedAnnouncement(open) !== undefined &&
+      cannotCatchUp(open, standing))
   );
 }
 
@@ -120,25 +145,25 @@ function isStuck(open: OpenDevice): boolean {
  * Reads the latest channel if the device stays stuck at the constitution `hash`. The search then
  * lasts for as long as that constitution, so that it starts and is reported only once.
  */
-async function searchForProof(open: OpenDevice, hash: string): Promise<void> {
-  const { reconciler, ledger, time } = open;
-  const hasMovedOn = (): boolean => ledger.state.constitution.hash !== hash;
-  const movesOnWithin = (epochs: number): Promise<boolean> =>
-    reconciler.until(hasMovedOn, { deadline: time.epoch() + epochs });
+async function searchForProof(open: DeviceContext, hash: string): Promise<void> {
+  const isOver = (): boolean =>
+    open.closing.aborted || open.ledger.state.constitution.hash !== hash;
+  const movesOnWithin = (epochs: number): Promise<boolean> => until(open, isOver, epochs);
   if ((await movesOnWithin(PROOF_WAIT)) || !isStuck(open)) return;
   open.relay?.accountChannel.readAhead();
-  await movesOnWithin(ANSWER_WAIT);
+  if (await movesOnWithin(ANSWER_WAIT)) return;
   // The user of a restored device may have adopted the change once already, and does not expect to
   // do so again.
-  const mustReport = (): boolean => open.wasRestored && missedChangeError(open) !== undefined;
-  await reconciler.until(() => hasMovedOn() || mustReport());
-  if (!hasMovedOn()) open.options.onError(missedChangeError(open));
+  const mustReport = (): boolean =>
+    open.wasRestored && missedChangeError(open, open.standing()) !== undefined;
+  await until(open, () => isOver() || mustReport(), Infinity);
+  if (!isOver()) open.options.onError(missedChangeError(open, open.standing()));
   await movesOnWithin(Infinity);
 }
 
 /** Returns an error if this device cannot adopt a recovery, because its own membership has changed. */
-function divergedError(open: OpenDevice): ProtocolError | undefined {
-  if (partsOf(open.account).outcomes.unfollowedRemoval() !== "diverged") return undefined;
+function divergedError(open: DeviceContext): ProtocolError | undefined {
+  if (open.account.recovering.outcomes.unfollowedRemoval() !== "diverged") return undefined;
   const [what, remedy] = NOT_ADOPTED.diverged;
   return open.error("InvalidState", what, `If you asked for the recovery, ${remedy}`);
 }
@@ -147,7 +172,7 @@ function divergedError(open: OpenDevice): ProtocolError | undefined {
  * Returns the latest announcement of a removal that this device has not adopted. Its author is not
  * verified.
  */
-function unadoptedAnnouncement({ relay }: OpenDevice): ChannelNotice | undefined {
+function unadoptedAnnouncement({ relay }: DeviceContext): ChannelNotice | undefined {
   return relay?.accountChannel.board.laterNotice();
 }
 
@@ -156,13 +181,13 @@ function unadoptedAnnouncement({ relay }: OpenDevice): ChannelNotice | undefined
  * an announcement, it is believed only if a known voter signed it or this device is cut off from
  * the account. The advice depends on whether the announcement lists this device as a recipient.
  */
-function missedChangeError(open: OpenDevice): ProtocolError | undefined {
+function missedChangeError(open: DeviceContext, restore: RestoreState): ProtocolError | undefined {
   const notice = unadoptedAnnouncement(open);
-  if (notice === undefined || !cannotCatchUp(open)) return undefined;
+  if (notice === undefined || !cannotCatchUp(open, restore)) return undefined;
   const { relay, device, ledger } = open;
   // A member that has missed several removals follows them one key after the other.
   if (relay?.accountChannel.isTryingKey === true) return undefined;
-  const ahead = devicesAhead(open);
+  const ahead = announcers(open);
   const isCutOff =
     relay?.state() === "locked-out" ||
     !reachesVoter(open) ||
@@ -189,7 +214,7 @@ function missedChangeError(open: OpenDevice): ProtocolError | undefined {
 }
 
 /** Returns true if the account has other voters and none of them is connected. */
-function seesNoOtherVoter(open: OpenDevice): boolean {
+function seesNoOtherVoter(open: DeviceContext): boolean {
   const others = otherVoters(open);
   return others.length > 0 && others.every((id) => !open.network.connected.includes(id));
 }
@@ -198,7 +223,7 @@ function seesNoOtherVoter(open: OpenDevice): boolean {
  * Returns true if this device is a voter or is connected to one, and so would normally receive the
  * proof of a real removal.
  */
-function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
+function reachesVoter({ ledger, device, network }: DeviceContext): boolean {
   return voterIds({ ledger }).some((id) => id === device.id || network.connected.includes(id));
 }
 
@@ -207,12 +232,12 @@ function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
  * a member: it is not still reading the relay, and knows of no confirmed loss or recovery that it
  * has yet to adopt.
  */
-function cannotCatchUp(open: OpenDevice): boolean {
+function cannotCatchUp(open: DeviceContext, { restoring }: RestoreState): boolean {
   const { relay, ledger, account } = open;
   return (
     relay?.state() !== "loading" &&
-    !open.isBeforeRecovery() &&
+    !(restoring !== undefined && isBeforeRecovery(open)) &&
     lossesIn(ledger).every(({ outcome }) => outcome === undefined) &&
-    !partsOf(account).outcomes.hasUnadopted()
+    !account.recovering.outcomes.hasUnadopted()
   );
 }

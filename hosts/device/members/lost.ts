@@ -25,13 +25,13 @@ import { askPolicy, recoveryCooldown } from "../account/policy.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import { requireVotes } from "../account/outdated.ts";
 import { closedError, whileMember } from "../account/refusal.ts";
-import { removalOf } from "../account/standing.ts";
 import type { Standing } from "../account/standing.ts";
 import { devicesAhead } from "./left-behind.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { DAY } from "../folder/options.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
-import { partsOf } from "../account/device.ts";
+import { ON_MEMBERS } from "../account/reconcile.ts";
+import { awaitRelease, ready, until } from "../context/waits.ts";
 
 /** A report that a device is lost, whose removal this device has not adopted yet. */
 export interface LossStatus {
@@ -65,7 +65,7 @@ interface Adoption {
 }
 
 export class Losses {
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   /**
    * The open or answered questions to this device's user as the witness of a loss, by report hash.
    * Aborting one withdraws it.
@@ -81,16 +81,19 @@ export class Losses {
   /** True once this device has reported that it was itself removed as lost. */
   #hasWarned = false;
 
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext) {
     this.#open = open;
     for (const session of [lossReports.session, FORMAT_SESSION])
       open.ledger.subscribe(() => open.notify(), { session });
     open.watch(() => this.#advanceReports());
     // The reporter signs only once it has read the relay.
-    open.backlog.watch(() => this.pending().length > 0 && open.notify());
+    open.backlog.watch(() => this.#pending().length > 0 && open.notify());
     const adoptions = (): readonly Adoption[] => this.#adoptions();
     open.reconciler.add({
       kind: "removal",
+      on: [...ON_MEMBERS, "restoring"],
+      watch: (wake) => open.watch(wake),
+      pending: () => this.#pending(),
       due: () =>
         adoptions()
           .filter(({ at }) => at <= open.time.epoch())
@@ -120,7 +123,7 @@ export class Losses {
    * Returns a pending entry for each loss report that a survivor has yet to sign. The witness signs
    * first, and then the reporter.
    */
-  pending(): readonly PendingWork[] {
+  #pending(): readonly PendingWork[] {
     return this.#pendingOrConfirmed()
       .filter(({ outcome }) => outcome === undefined)
       .map(({ lost, reporter, witness, witnessed }) => ({
@@ -134,7 +137,7 @@ export class Losses {
   async remove(id: string, { signal, abandonKeys }: LostOptions): Promise<void> {
     const open = this.#open;
     const { state } = open.ledger;
-    await open.ready(signal);
+    await ready(open, signal);
     this.#requireStanding(id);
     const known = [...state.constitution.members, ...state.constitution.former];
     if (id === open.device.id || known.every((one) => one.id !== id)) {
@@ -147,17 +150,18 @@ export class Losses {
         `Name one of the other members: ${others.join(", ") || "there are none"}`,
       );
     }
-    if (abandonKeys !== true && open.membership === "voter") await this.#requireSpareShares(id);
+    if (abandonKeys !== true && open.standing().membership === "voter")
+      await this.#requireSpareShares(id);
     const call = { id };
     this.#calls.add(call);
     try {
-      await whileMember(partsOf(open.account), `removing ${id}`, signal, async (stop) => {
+      await whileMember(open.account, `removing ${id}`, signal, async (stop) => {
         while (state.member(id) !== undefined) await this.#removeOnce(id, stop);
       });
     } finally {
       this.#calls.delete(call);
     }
-    if (open.membership === "voter") await open.account.reshared({ signal });
+    if (open.standing().membership === "voter") await open.account.keyChanges.reshared(signal);
   }
 
   /**
@@ -204,7 +208,7 @@ export class Losses {
       if (!losses.some((loss) => loss.report === report && this.#isPending(loss))) question.abort();
     const decided = losses.find(({ outcome }) => outcome !== undefined);
     if (decided !== undefined) return this.#noteConfirmedLoss(decided);
-    if (open.catchUp !== undefined) return;
+    if (open.standing().restoring !== undefined) return;
     for (const loss of losses) {
       const { report, reporter, witness, witnessed, isWithdrawn } = loss;
       const isReporter = reporter === open.device.id;
@@ -287,15 +291,18 @@ export class Losses {
   #noteConfirmedLoss(loss: Loss): void {
     const open = this.#open;
     const { report, reporter, witness } = loss;
-    if (open.membership === "guardian" || open.membership === "awaiting-recovery") {
-      if (open.catchUp === undefined && this.#followsAt(loss) === undefined)
+    if (
+      open.standing().membership === "guardian" ||
+      open.standing().membership === "awaiting-recovery"
+    ) {
+      if (open.standing().restoring === undefined && this.#followsAt(loss) === undefined)
         lossNotices.write(open, { report });
-    } else if (removalOf(partsOf(open.account))?.by === "loss" && !this.#hasWarned) {
+    } else if (open.standing().removal?.by === "loss" && !this.#hasWarned) {
       this.#hasWarned = true;
       throw open.error(
         "NotAdmitted",
         `${reporter} and ${witness} have removed this device as lost`,
-        `Join again under a new name. If they were stolen, ${kitOr(partsOf(this.#open.account), "have a guardian start a recovery", [reporter, witness])} at once`,
+        `Join again under a new name. If they were stolen, ${kitOr(this.#open.account, "have a guardian start a recovery", [reporter, witness])} at once`,
       );
     }
   }
@@ -349,7 +356,7 @@ export class Losses {
     const removal =
       voters.length > 2
         ? `pass abandonKeys: true (in aura device: lost ${id} abandonKeys)`
-        : overrideAdvice(partsOf(this.#open.account));
+        : overrideAdvice(this.#open.account);
     const discard = `${removal}, which discards these keys, and then call replaceKey for each`;
     const keysets = stranded.map(({ keyset }) => keyset);
     throw this.#open.error("InvalidState", what, this.#withRecoveryAdvice(discard, [id], keysets));
@@ -364,12 +371,12 @@ export class Losses {
     lost: readonly string[],
     keysets?: readonly string[],
   ): string {
-    const { packages, ledger } = partsOf(this.#open.account);
+    const { packages, ledger } = this.#open.account;
     const canRecover =
       keysets?.some((keyset) => packages.recoverable(keyset) !== undefined) ??
       ledger.state.constitution.keys.some(({ keyset }) => packages.held(keyset) !== undefined);
     const byGuardians = `Have a guardian call recover(${JSON.stringify(lost)}), or ${otherwise}`;
-    return kitOr(partsOf(this.#open.account), canRecover ? byGuardians : otherwise, lost);
+    return kitOr(this.#open.account, canRecover ? byGuardians : otherwise, lost);
   }
 
   /**
@@ -378,9 +385,9 @@ export class Losses {
    */
   async #removeOnce(id: string, signal: AbortSignal): Promise<void> {
     const open = this.#open;
-    const account = await open.ready(signal);
+    const account = await ready(open, signal);
     this.#requireStanding(id);
-    const { voters, quorum, hash } = account.constitution;
+    const { voters, quorum, hash } = account.ledger.state.constitution;
     const survivors = voters.map((one) => one.id).filter((one) => one !== id);
     const confirmed = this.#confirmedRoster(id);
     if (confirmed !== undefined) return open.adopt(confirmed);
@@ -390,11 +397,11 @@ export class Losses {
       throw open.error(
         "InvalidState",
         "one device of two cannot remove the other, since a thief could do the same",
-        this.#withRecoveryAdvice(overrideAdvice(partsOf(this.#open.account)), [id]),
+        this.#withRecoveryAdvice(overrideAdvice(this.#open.account), [id]),
       );
-    await open.requireRelease(`removing ${id}`, survivors, OLDEST_RELEASE, signal);
+    await awaitRelease(open, `removing ${id}`, survivors, OLDEST_RELEASE, signal);
     open.requireOpen();
-    if (account.constitution.hash === hash)
+    if (account.ledger.state.constitution.hash === hash)
       await this.#report(
         id,
         survivors.filter((one) => one !== open.device.id),
@@ -404,7 +411,7 @@ export class Losses {
 
   /** Proposes the removal to a quorum. A restart would withdraw the proposal, so closing does too. */
   async #propose(id: string, survivors: readonly string[], signal: AbortSignal): Promise<void> {
-    const context = partsOf(this.#open.account);
+    const context = this.#open.account;
     const { keeper, callsEnded, time } = context;
     await requireVotes(context, `removing ${id}`, signal, survivors);
     const expires = time.epoch() + REPORT_LIFETIME;
@@ -428,7 +435,7 @@ export class Losses {
     throw this.#open.error(
       "InvalidState",
       `without ${lost.join(" and ")}, too few devices are left to remove ${id}`,
-      this.#withRecoveryAdvice(overrideAdvice(partsOf(this.#open.account)), lost),
+      this.#withRecoveryAdvice(overrideAdvice(this.#open.account), lost),
       lost,
     );
   }
@@ -450,7 +457,8 @@ export class Losses {
     const report = reports()[0]?.report ?? lossReports.write(open, { on, lost: id }).hash;
     open.notify();
     const hasConstitutionChanged = (): boolean => ledger.state.constitution.hash !== on;
-    await open.until(
+    await until(
+      open,
       () => hasConstitutionChanged() || reports().length === 0,
       REPORT_LIFETIME,
       signal,

@@ -4,10 +4,10 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { list, record, text } from "../../../runtime/schema.ts";
-import { partsOf } from "../account/device.ts";
 import type { PositionStore } from "../disk/mailbox-position.ts";
 import { positionStore } from "../disk/positions.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
+import { hasReadRelay } from "../context/waits.ts";
 
 /** The fields of the error, and the hash of the constitution for which it holds. */
 interface StoredChange {
@@ -25,10 +25,10 @@ const schema = record<StoredChange>({
 });
 
 export class RememberedChange {
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #store: PositionStore<StoredChange>;
 
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext) {
     this.#open = open;
     this.#store = positionStore(open.storage.store, "missed-change", schema);
   }
@@ -52,10 +52,6 @@ export class RememberedChange {
   }
 
   #isRelayUnread(): boolean {
-    const { account, relay } = this.#open;
-    return (
-      partsOf(account).hooks.isRelayUnread?.() === true ||
-      relay?.accountChannel.isTryingKey === true
-    );
+    return !hasReadRelay(this.#open) || this.#open.relay?.accountChannel.isTryingKey === true;
   }
 }

@@ -28,8 +28,8 @@ import {
   fromEncoded,
   toEncoded,
 } from "../transport/place.ts";
-import type { RelayAccess, ChannelSecret, Encoded } from "../transport/place.ts";
-import type { AccountPlace, RelayConnection } from "./relay.ts";
+import type { RelayAccess, ChannelSecret, Encoded, AccountPlace } from "../transport/place.ts";
+import type { RelayConnection } from "./account-relay.ts";
 import { RelayChannel } from "./channel/relay-channel.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";

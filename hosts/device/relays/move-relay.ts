@@ -4,26 +4,27 @@
  */
 import { OLDEST_RELEASE } from "../../../runtime/ledger/format-support.ts";
 import { voterIds } from "../account/calls.ts";
-import { partsOf } from "../account/device.ts";
 import { whileMember } from "../account/refusal.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
 import { idsOf } from "../account/sharing.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { copyLogs } from "../documents/copy.ts";
-import { documentCustody } from "../documents/custody.ts";
+import type { DocumentCustody } from "../documents/custody.ts";
 import { availableKeys } from "../documents/key-ring.ts";
 import { noteUncopied } from "../documents/uncopied-relays.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { MoveSteps, relayAwaited } from "./move-steps.ts";
 import type { Connections } from "./move-steps.ts";
+import { awaitRelease, ready } from "../context/waits.ts";
+import { isRead } from "../network/channel/account-channel.ts";
 
 const NAME = "moving the relay";
 const AGAIN = "Call moveRelay again";
 
 interface RelayMove {
-  readonly open: OpenDevice;
+  readonly open: DeviceContext;
   /** The account's own connection, which follows the move once it reads the departure. */
   readonly relay: RelayConnection;
   readonly steps: MoveSteps;
@@ -31,12 +32,13 @@ interface RelayMove {
 }
 
 export async function moveRelay(
-  open: OpenDevice,
+  open: DeviceContext,
+  documents: DocumentCustody,
   address: string,
   signal?: AbortSignal,
 ): Promise<void> {
   const url = readAddress(address, open.options);
-  await open.ready(signal);
+  await ready(open, signal);
   open.require(NAME);
   const { ledger, relay } = open;
   if (relay === undefined)
@@ -45,9 +47,9 @@ export async function moveRelay(
       "this account has no relay to move from",
       "Pass `relay` to Home.open (aura device open --relay) to give it one",
     );
-  await whileMember(partsOf(open.account), NAME, signal, async (stop) => {
+  await whileMember(open.account, NAME, signal, async (stop) => {
     const ids = idsOf(ledger.state.constitution.members);
-    await open.requireRelease(NAME, ids, OLDEST_RELEASE, stop);
+    await awaitRelease(open, NAME, ids, OLDEST_RELEASE, stop);
     const steps = new MoveSteps(open, stop);
     const move = { open, relay, steps, to: url };
     const hide = open.reconciler.show(() => ({ kind: "call", subject: NAME, ...steps.awaited }));
@@ -57,7 +59,7 @@ export async function moveRelay(
       await copyDocuments(move);
       await announceAndFollow(move);
       await retireOldMailbox(move);
-      await sendDocuments(move);
+      await sendDocuments(move, documents);
     } finally {
       hide();
     }
@@ -66,7 +68,7 @@ export async function moveRelay(
 
 function readCurrentRelay({ relay, steps }: RelayMove): Promise<void> {
   return steps.until(
-    () => hasRead(relay),
+    () => isRead(relay.accountChannel.state),
     "the current relay is unreachable, so the other devices cannot be told",
     "If it is permanently unavailable, pass the new URL as `relay` to Home.open (aura device open --relay) on each device, and then on each guardian",
   );
@@ -164,7 +166,7 @@ function follow({ relay, steps, to }: RelayMove): Promise<void> {
   steps.show(() => relayAwaited("new"));
   const isUploaded = (): boolean => relay.accountChannel.storedSets.isComplete || isFull(relay);
   return steps.until(
-    () => relay.place().url === to && hasRead(relay) && isUploaded(),
+    () => relay.place().url === to && isRead(relay.accountChannel.state) && isUploaded(),
     "the move was announced, but the new relay stopped answering or another change came first",
     AGAIN,
   );
@@ -184,17 +186,12 @@ function retireOldMailbox({ relay, steps }: RelayMove): Promise<void> {
 }
 
 /** Sends this device's unsent changes to the new relay. */
-function sendDocuments({ open, steps }: RelayMove): Promise<void> {
-  const custody = documentCustody(open);
+function sendDocuments({ steps }: RelayMove, custody: DocumentCustody): Promise<void> {
   steps.show(() => {
     const waitingFor = custody.keySenders;
     return waitingFor.length > 0 ? { waitingFor } : relayAwaited("new");
   });
   return custody.send(steps.signal);
-}
-
-function hasRead({ accountChannel }: RelayConnection): boolean {
-  return !["disconnected", "loading"].includes(accountChannel.state);
 }
 
 /** The documents may fill the new relay's quota. That is reported to `onError`, and the device keeps trying, so no step waits for it. */

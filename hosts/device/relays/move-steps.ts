@@ -2,7 +2,8 @@
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
 import type { PendingWork } from "../account/reconcile.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
+import { until } from "../context/waits.ts";
 
 /** The timeout of each step, in epochs. */
 const STEP_WAIT = 60;
@@ -24,10 +25,10 @@ export function relayAwaited(side: Side): Awaited {
 
 export class MoveSteps {
   readonly signal: AbortSignal;
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   #describe = (): Awaited => relayAwaited("current");
 
-  constructor(open: OpenDevice, signal: AbortSignal) {
+  constructor(open: DeviceContext, signal: AbortSignal) {
     this.#open = open;
     this.signal = signal;
   }
@@ -49,7 +50,7 @@ export class MoveSteps {
     const open = this.#open;
     const deadline = open.time.epoch() + STEP_WAIT;
     while (open.time.epoch() < deadline) {
-      const holds = await open.until(condition, 1, this.signal);
+      const holds = await until(open, condition, 1, this.signal);
       open.requireOpen();
       if (this.signal.aborted)
         throw open.aborted(

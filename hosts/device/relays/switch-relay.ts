@@ -16,9 +16,10 @@ import {
 import type { FormerRelay } from "../disk/former-relays.ts";
 import { postEvent } from "../network/channel/log-mailbox.ts";
 import { RelayChannel } from "../network/channel/relay-channel.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { DAY } from "../folder/options.ts";
-import { addSwitch } from "../context/parts.ts";
+import { addSwitch } from "../context/storage.ts";
+import { readyAfterReading } from "../context/waits.ts";
 
 /** Epochs for which a member keeps trying to reach the relay that it has left. */
 const NOTIFY_FOR = 30 * DAY;
@@ -28,7 +29,7 @@ const NOTIFY_FOR = 30 * DAY;
  * opens, before document sync deletes entries from `storage.formerRelays`, which the migration here
  * reads.
  */
-export function watchSwitches(open: OpenDevice): void {
+export function watchSwitches(open: DeviceContext): void {
   const { storage, ledger, device, options } = open;
   const hasNoSwitches = (): boolean =>
     storage.switches.all.length + switchesOf(ledger, device.id).length === 0;
@@ -46,7 +47,7 @@ export function watchSwitches(open: OpenDevice): void {
  * Records each switch on the ledger and notifies its former relay, as soon as the device may write.
  * A guardian also writes a `met` note once it has heard from a voter at the new relay.
  */
-async function announce(open: OpenDevice): Promise<void> {
+async function announce(open: DeviceContext): Promise<void> {
   const { storage, ledger, device, network } = open;
   const channelKey = storage.saved().place?.channelKey;
   if (channelKey === undefined) return;
@@ -58,16 +59,16 @@ async function announce(open: OpenDevice): Promise<void> {
   open.onClose(async () => stop());
   // Read the relay before writing, since that is how a restored disk image learns that it must
   // catch up first.
-  await open.readyAfterReading().catch(() => undefined);
+  await readyAfterReading(open).catch(() => undefined);
   const unnotified = [...storage.switches.all];
   const step = (): void => {
-    if (["closed", "restoring", "removed"].includes(open.standing)) return;
+    if (["closed", "restoring", "removed"].includes(open.standing().name)) return;
     recordSwitches(open);
     for (const former of unnotified.splice(0))
       notifyFormerRelay(open, former, new RelayChannel(channelKey, device.random)).catch(
         () => undefined,
       );
-    if (open.membership !== "guardian") return;
+    if (open.standing().membership !== "guardian") return;
     if (voterIds(open).some((id) => heardFrom.has(id) || network.connected.includes(id)))
       for (const epoch of switchesNotYetAt(ledger, device.id, "met"))
         switchNotes.write(open, { epoch, stage: "met" });
@@ -79,7 +80,7 @@ async function announce(open: OpenDevice): Promise<void> {
 /**
  * Writes the `left` and `arrived` notes that the ledger lacks for this device's stored switches.
  */
-function recordSwitches(open: OpenDevice): void {
+function recordSwitches(open: DeviceContext): void {
   const { storage, ledger, device } = open;
   for (const { leftAt: epoch } of storage.switches.all)
     if (switchesOf(ledger, device.id).every(({ payload }) => payload.epoch !== epoch))
@@ -88,7 +89,7 @@ function recordSwitches(open: OpenDevice): void {
     // Also write a move note, which belongs to the records that guardians acknowledge for a
     // recovery. A guardian can get it only through the new relay, so its acknowledgement shows that
     // it knows that relay.
-    if (open.membership !== "guardian") moveNotes.write(open, { epoch });
+    if (open.standing().membership !== "guardian") moveNotes.write(open, { epoch });
     switchNotes.write(open, { epoch, stage: "arrived" });
   }
 }
@@ -98,7 +99,7 @@ function recordSwitches(open: OpenDevice): void {
  * there. That relay may be gone for good. After a failure, the next `Home.open` tries again.
  */
 async function notifyFormerRelay(
-  open: OpenDevice,
+  open: DeviceContext,
   { url, leftAt }: FormerRelay,
   channel: RelayChannel,
 ): Promise<void> {

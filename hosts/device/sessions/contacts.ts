@@ -25,12 +25,11 @@ import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
-import { partsOf } from "../account/device.ts";
 import { keyHolderOf } from "../account/key-holder.ts";
 import { isRecordDue, ownCards } from "../account/own-cards.ts";
 import { MEMBER } from "../account/refusal.ts";
 import { buildOpening, pendingRun } from "../contacts/opening.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import { relayAccess } from "../folder/platform.ts";
 import type { Starts } from "./starts.ts";
 import type { RelayBacklog } from "../network/backlog.ts";
@@ -57,6 +56,8 @@ import { RESTORED, Sessions } from "../contacts/sessions.ts";
 import { RelayWatches } from "../contacts/relay-watches.ts";
 import { StoredPartyLedger } from "../contacts/stored-party-ledger.ts";
 import { requireDeclaredUndos } from "../../../runtime/session/open/stream-undos.ts";
+import type { KeptOrphans } from "./orphans.ts";
+import { requireWritable } from "../context/waits.ts";
 
 /**
  * The number of former relays whose inboxes are still read, so that this device's older contact
@@ -66,7 +67,7 @@ const FORMER_RELAYS = 3;
 const inboxesShape = v.object({ relays: v.array(v.string()) });
 
 export class Contacts {
-  readonly #openDevice: OpenDevice;
+  readonly #openDevice: DeviceContext;
   readonly #starts: Starts;
   readonly #context: ContactsContext;
   readonly #sessions: Sessions;
@@ -81,7 +82,7 @@ export class Contacts {
   #relays: readonly string[] = [];
   #sealingKey: Promise<Uint8Array> | undefined;
 
-  constructor(open: OpenDevice, starts: Starts) {
+  constructor(open: DeviceContext, starts: Starts, orphans: KeptOrphans) {
     const { device, options, storage } = open;
     const { disk } = storage;
     const sealingSecret = partySecret(device, "sealing");
@@ -100,7 +101,7 @@ export class Contacts {
         isUnread: () => [...this.#backlogs].map((backlog) => backlog.isUnread()).includes(true),
         watch: this.#backlogChanges.watch,
       },
-      keyHolder: keyHolderOf(open, () => partsOf(open.account)),
+      keyHolder: keyHolderOf(open, () => open.account),
       accountBacklog: open.backlog,
       files: new SessionFiles(
         disk.files,
@@ -114,7 +115,7 @@ export class Contacts {
       watches: new RelayWatches({ connections, time, onError: options.onError }),
       observe: options.observe,
       onOrphan: options.onOrphan,
-      keepOrphan: open.orphans.keep,
+      keepOrphan: orphans.keep,
       onError: options.onError,
     };
     this.#sessions = new Sessions({
@@ -221,7 +222,7 @@ export class Contacts {
       device,
     );
     this.#openDevice.requireOpen();
-    this.#openDevice.requireWritable();
+    requireWritable(this.#openDevice);
     this.#starts.requireSpace();
     const opened = this.#sessions.add(
       new StoredPartyLedger(this.#context, "open", { charter, since: time.epoch(), events: [] }),
@@ -329,7 +330,7 @@ export class Contacts {
    */
   #updateInboxReaders(): void {
     if (this.#openDevice.isClosed) return;
-    if (this.#openDevice.catchUp !== undefined) {
+    if (this.#openDevice.standing().restoring !== undefined) {
       this.#stopReading().catch(this.#context.onError);
       for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
       return;
@@ -349,7 +350,7 @@ export class Contacts {
   #recordCard(): void {
     const open = this.#openDevice;
     const { id } = this.#context.device;
-    if (MEMBER.includes(open.standing) && isRecordDue(open.ledger, open.device.id, id))
+    if (MEMBER.includes(open.standing().name) && isRecordDue(open.ledger, open.device.id, id))
       open.reporting(() => void ownCards.write(open, { id }));
   }
 

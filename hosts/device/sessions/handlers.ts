@@ -32,7 +32,7 @@ import { anySignal } from "../../../runtime/time/signals.ts";
 import { loggableOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { askWhileWanted } from "../account/asking.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 import type { FromContact } from "../contacts/card.ts";
 import type { Contacts } from "./contacts.ts";
 import { playersOf } from "./players.ts";
@@ -80,14 +80,14 @@ interface AnswerContext {
 }
 
 export class Handlers {
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   readonly #contacts: Contacts;
   readonly #starts: Starts;
   readonly #handledProtocols = new Set<string>();
   /** The digests of the versions whose lack of a params schema has been reported. */
   readonly #reportedVersions = new Set<string>();
 
-  constructor(open: OpenDevice, contacts: Contacts, starts: Starts) {
+  constructor(open: DeviceContext, contacts: Contacts, starts: Starts) {
     this.#starts = starts;
     this.#contacts = contacts;
     this.#open = open;
@@ -161,8 +161,10 @@ export class Handlers {
    * or catching up after a restore.
    */
   #activeAgent(): DeviceAgent | undefined {
-    const { isClosed, catchUp, account } = this.#open;
-    return isClosed || catchUp !== undefined ? undefined : account.agent;
+    const open = this.#open;
+    return open.isClosed || open.standing().restoring !== undefined
+      ? undefined
+      : open.account.agent;
   }
 
   /**

@@ -14,12 +14,12 @@ import { epochsIn } from "../../../runtime/time/durations.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { warnOnce } from "../../../runtime/warning.ts";
 import type { Contacts } from "./contacts.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 /** The time that an application has to register its handlers after `Home.open`. */
 const GRACE_SECONDS = 10;
 
-export function watchMissingHandlers(open: OpenDevice, contacts: Contacts): void {
+export function watchMissingHandlers(open: DeviceContext, contacts: Contacts): void {
   const { ledger, clock, closing: signal } = open;
   // A contact chooses its protocol's name, so each key gets one warning, and not each name.
   const warned = new Set<string>();
@@ -28,7 +28,7 @@ export function watchMissingHandlers(open: OpenDevice, contacts: Contacts): void
     if (key === undefined || warned.has(key)) return;
     const deadline = { time: clock, epoch: clock.epoch() + epochsIn(GRACE_SECONDS, clock) };
     await waitUntil(() => false, { watch: () => () => undefined, deadline, signal });
-    if (signal.aborted || open.catchUp !== undefined || warned.has(key)) return;
+    if (signal.aborted || open.standing().restoring !== undefined || warned.has(key)) return;
     const protocol = unservedProtocol(agentOf(), id);
     if (protocol === undefined) return;
     warned.add(key);
@@ -48,7 +48,7 @@ export function watchMissingHandlers(open: OpenDevice, contacts: Contacts): void
 }
 
 /** Returns the name of a key that the session pins, and of which this device holds a share. */
-function heldKeyOf(open: OpenDevice, ledger: Ledger, id: string): string | undefined {
+function heldKeyOf(open: DeviceContext, ledger: Ledger, id: string): string | undefined {
   return ledger
     .events({ session: id, step: openedStep })
     .map(readRecord)

@@ -13,13 +13,12 @@ import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
 import { writeLateAbort } from "../../../runtime/session/finish/late-abort.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
-import { partsOf } from "../account/device.ts";
 import { ifStillTogether } from "../account/refusal.ts";
 import { guardiansOf } from "../account/sharing.ts";
 import type { Standing } from "../account/standing.ts";
 import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../../wire/seconds.ts";
-import type { OpenDevice } from "../context/lifecycle.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 /**
  * A run that `Home.start` has begun, with the agent and scripts needed to abort it. The type
@@ -37,7 +36,7 @@ const RETRY_SECONDS = 1;
  * Checks for disk space before a session starts, and aborts the sessions whose writes fail later.
  */
 export class Starts {
-  readonly #open: OpenDevice;
+  readonly #open: DeviceContext;
   /** The errors thrown by `requireSpace`, for which nothing was written. */
   readonly #noSpaceErrors = new WeakSet<object>();
   /**
@@ -47,7 +46,7 @@ export class Starts {
   readonly #pendingAborts = new Map<string, () => void>();
   #cancelTimer: (() => void) | undefined;
 
-  constructor(open: OpenDevice) {
+  constructor(open: DeviceContext) {
     this.#open = open;
   }
 
@@ -62,7 +61,7 @@ export class Starts {
     // Of all members, only the guardians know the new device of a recovery.
     if (others.every((id) => guardiansOf(open.ledger).includes(id)))
       allowed.push("awaiting-recovery");
-    open.require("a session", [...allowed, ...ifStillTogether(partsOf(open.account), others)]);
+    open.require("a session", [...allowed, ...ifStillTogether(open.account, others)]);
   }
 
   /** Throws if the disk is full. Call it just before a session's first write. */

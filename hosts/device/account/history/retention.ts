@@ -28,6 +28,7 @@ import { voterIds } from "../calls.ts";
 import { onClose, onlineMembers, type AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { keptByAccount } from "./keep.ts";
+import { ON_VOTERS } from "../reconcile.ts";
 
 const HOUR = 3600;
 const DAY = 86_400;
@@ -71,7 +72,7 @@ export function startRetention(context: AccountContext): void {
       return [{ subject: "choice", waitingFor: [], run: choose }];
     return epochs === 0 ? [] : expiry.due();
   };
-  reconciler.add({ kind: "retention", on: ["voter"], due });
+  reconciler.add({ kind: "retention", on: ON_VOTERS, due });
   onClose(
     signal,
     ledger.subscribe(

@@ -32,6 +32,7 @@ import type { Answer } from "./quorums.ts";
 import { dueSharing } from "./targets.ts";
 import { isRecoveryKit } from "../../../../runtime/account/kit.ts";
 import { askToEntrust } from "./kit-consent.ts";
+import { ON_VOTERS } from "../reconcile.ts";
 
 export class Consent {
   readonly #context: KeyContext;
@@ -40,7 +41,7 @@ export class Consent {
   constructor(context: KeyContext) {
     this.#context = context;
     this.#question = new PlanQuestion(context);
-    context.reconciler.add({ kind: "consent", on: ["voter"], due: () => this.#dueAnswers() });
+    context.reconciler.add({ kind: "consent", on: ON_VOTERS, due: () => this.#dueAnswers() });
   }
 
   /**
@@ -91,11 +92,11 @@ export class Consent {
    * removal, it runs the `beforeLeaving` hook.
    */
   async toVote(proposal: Proposal, question: Asking): Promise<boolean | Verdict> {
-    const { device, hooks } = this.#context;
+    const { device, home } = this.#context;
     const vote = await this.#vote(proposal, question);
     const isInFavour = typeof vote === "boolean" ? vote : vote.accepted;
     if (isInFavour && idsOf(proposal.removed).includes(device.id))
-      await hooks.beforeLeaving?.({ isOwnCall: false, signal: question.signal });
+      await home.beforeLeaving({ isOwnCall: false, signal: question.signal });
     return vote;
   }
 

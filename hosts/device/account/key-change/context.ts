@@ -39,6 +39,8 @@ export interface KeyContext extends AccountContext {
   readonly lockedResharings: SessionLog<ProtectedParams>;
   /** The sessions that recover the account through its guardians. */
   readonly recoveries: RecoveryLog;
+  /** The user's pending or given answers about recoveries, by session id. */
+  readonly recoveryAnswers: Map<string, Promise<boolean>>;
   /** Tracks whether the guardians have the records that a recovery needs besides their shares. */
   readonly recoverySet: RecoverySet;
 }
@@ -63,6 +65,7 @@ export function keyContext(context: AccountContext): KeyContext {
     plans,
     lockedResharings,
     recoveries: new RecoveryLog(context, packages),
+    recoveryAnswers: new Map(),
     recoverySet: new RecoverySet(context, packages),
   };
 }

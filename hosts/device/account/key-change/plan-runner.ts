@@ -12,7 +12,6 @@ import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { requireCurrent } from "../outdated.ts";
 import type { Need } from "../outdated.ts";
 import { whileMember } from "../refusal.ts";
-import { membershipOf } from "../standing.ts";
 import { WEEK } from "./context.ts";
 import type { KeyContext } from "./context.ts";
 import { PlanSteps } from "./plan-steps.ts";
@@ -104,7 +103,8 @@ export class PlanRunner {
    */
   #hasLeft(plan: KeyPlan): boolean {
     const context = this.#context;
-    const isGone = plan.remove.includes(context.device.id) && membershipOf(context) === "removed";
+    const isGone =
+      plan.remove.includes(context.device.id) && context.standing().membership === "removed";
     return isGone && (plan.operation === "remove" || isCarriedOut(context, plan));
   }
 }

@@ -17,6 +17,7 @@ import type { Draft, ProposalOptions } from "./planning.ts";
 import { respondAndResume } from "./resume.ts";
 import type { KeepRunning } from "./resume.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 export class Proposer {
   readonly #context: KeyContext;
@@ -54,7 +55,7 @@ export class Proposer {
       reconciler.wake();
       return params.operation === "replace" ? undefined : run;
     });
-    reconciler.add({ kind: "key-change", due: () => pendingPlans(context) });
+    reconciler.add({ kind: "key-change", on: ON_MEMBERS, due: () => pendingPlans(context) });
   }
 
   /**

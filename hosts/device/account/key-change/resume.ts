@@ -7,7 +7,6 @@ import type { Protocol } from "../../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../../dsl/model/role.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
 import { respondTo } from "../context.ts";
-import { removalOf } from "../standing.ts";
 import { ROUND_TRIP } from "./context.ts";
 import type { KeyContext } from "./context.ts";
 
@@ -39,7 +38,7 @@ export function respondAndResume<Params, Who extends Participants, Inputs, Resul
   const keepRunning: KeepRunning = ({ session: { id }, result }) => {
     const leftOpen = (): Invitation<Params, Who, Inputs, Result> | undefined =>
       // A removed device can never record the end.
-      signal.aborted || removalOf(context) !== undefined
+      signal.aborted || context.standing().removal !== undefined
         ? undefined
         : invitations.now().find(({ session }) => session.id === id);
     const resume = async (): Promise<void> => {

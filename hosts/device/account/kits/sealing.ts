@@ -16,6 +16,7 @@ import { idsOf, lineageOf } from "../sharing.ts";
 import { KITS_SESSION, kitConsents, kitsOf, sealedShares } from "../kit-records/notes.ts";
 import type { Kit } from "../kit-records/notes.ts";
 import { isKeptBy, keepSealedShares, neededShares } from "../kit-records/sealed-shares.ts";
+import { ON_VOTERS } from "../reconcile.ts";
 
 export class KitSealing {
   readonly #context: KeyContext;
@@ -28,7 +29,7 @@ export class KitSealing {
 
   start(): void {
     const { ledger, reconciler, signal } = this.#context;
-    reconciler.add({ kind: "kit", on: ["voter"], due: () => this.#due() });
+    reconciler.add({ kind: "kit", on: ON_VOTERS, due: () => this.#due() });
     onClose(
       signal,
       ledger.subscribe(() => reconciler.wake(), { session: KITS_SESSION }),

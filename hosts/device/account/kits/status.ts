@@ -39,13 +39,13 @@ const OBSTACLES = {
 } as const;
 
 export async function reportKits(context: KeyContext, dataKeys: DataKeys): Promise<KitsReport> {
-  const { ledger, hooks } = context;
+  const { ledger, home } = context;
   const kits: KitStatus[] = [];
   const keysets: string[] = [];
   const pending: PendingWork[] = [];
   for (const id of idsOf(kitMembers(ledger))) {
     const kit = isIssued(ledger, id) ? kitsOf(ledger).find((one) => one.id === id) : undefined;
-    const state = kit === undefined ? "unissued" : (hooks.kitAtRelay?.(kit) ?? "unsent");
+    const state = kit === undefined ? "unissued" : home.kitAtRelay(kit);
     const recoverable = state === "stored" && (await hasEverything(context, dataKeys, id));
     kits.push({ id, recoverable, ...present({ cooldown: cooldownOfKit(id) || undefined }) });
     if (state === "stored") keysets.push(...sealedKeysets(context, id));

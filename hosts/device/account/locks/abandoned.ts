@@ -15,7 +15,6 @@ import { recordsIn } from "../../../../runtime/ledger/role-records.ts";
 import { fits } from "../../../../runtime/schema.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import type { AccountContext } from "../context.ts";
-import { membershipOf } from "../standing.ts";
 
 export class AbandonedLocks {
   readonly #context: AccountContext;
@@ -59,7 +58,7 @@ export class AbandonedLocks {
    */
   #sweep(isStarting: boolean): void {
     const { ledger } = this.#keeper;
-    if (membershipOf(this.#context) !== "voter") return;
+    if (this.#context.standing().membership !== "voter") return;
     for (const state of recentSessions(ledger)) {
       const { id, protocol, participants } = state;
       const isOwn = protocol === takeLockProtocol.name && participants["holder"] === this.#device;

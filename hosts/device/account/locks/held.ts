@@ -5,7 +5,6 @@ import { ProtocolError } from "../../../../dsl/index.ts";
 import { latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { AccountContext } from "../context.ts";
 import type { OwnLock } from "../options.ts";
-import { membershipOf } from "../standing.ts";
 
 /**
  * A granted lock: its name (`operation`), its fencing token, and the epoch at which its lease ends.
@@ -102,5 +101,5 @@ export class OwnLocks {
 }
 
 function isMember(context: AccountContext): boolean {
-  return membershipOf(context) !== "removed";
+  return context.standing().membership !== "removed";
 }

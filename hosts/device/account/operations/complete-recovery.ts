@@ -25,6 +25,8 @@ import type { Rewrap } from "./rewrap.ts";
 import type { DueWork, PendingWork } from "../reconcile.ts";
 import { authorsOf } from "../session-log.ts";
 import { idsOf } from "../sharing.ts";
+import { whileMember } from "../refusal.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 /**
  * The kinds of background work that complete a recovery: fetching keys, resharing them among the
@@ -47,8 +49,12 @@ export class RecoveryCompletion {
     this.#context = context;
     this.#rewrap = rewrap;
     this.#resharings = resharings;
-    context.reconciler.add({ kind: "restore", due: () => this.#dueKeyFetches() });
-    context.reconciler.add({ kind: "session-epoch", due: () => this.#dueTicketRevocation() });
+    context.reconciler.add({ kind: "restore", on: ON_MEMBERS, due: () => this.#dueKeyFetches() });
+    context.reconciler.add({
+      kind: "session-epoch",
+      on: ON_MEMBERS,
+      due: () => this.#dueTicketRevocation(),
+    });
   }
 
   /**
@@ -58,8 +64,10 @@ export class RecoveryCompletion {
   async completed(signal?: AbortSignal): Promise<void> {
     const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
     if (members === undefined) return;
-    await this.#awaitFollowUp(members, signal);
-    await this.#rewrap.settle();
+    await whileMember(this.#context, "the recovery", signal, async (stop) => {
+      await this.#awaitFollowUp(members, stop);
+      await this.#rewrap.settle();
+    });
   }
 
   /**

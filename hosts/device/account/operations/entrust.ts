@@ -48,6 +48,7 @@ import { sourceShare } from "./device-dealing.ts";
 import { postpone, postponedGuardians } from "../key-change/postponed.ts";
 import { openedStep } from "../../../../runtime/event/record.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 /** Epochs without progress after which a device restarts its own automatic dealing. */
 const RESTART_AFTER = 2 * WEEK;
@@ -63,6 +64,7 @@ export class Entrusting {
     this.#proposer = proposer;
     context.reconciler.add({
       kind: "guardians",
+      on: ON_MEMBERS,
       due: () => [...this.#dueDealings(), ...this.#dueRestarts()],
       dueAt: () => context.plans.open(context.time.epoch()).map((plan) => this.#stalledAt(plan)),
     });

@@ -23,9 +23,8 @@ import type {
   Sharing,
   SlowSharing,
 } from "../options.ts";
-import { requireStanding } from "../refusal.ts";
+import { requireStanding, whileMember } from "../refusal.ts";
 import { idsOf, requireMembers } from "../sharing.ts";
-import { membershipOf } from "../standing.ts";
 import { DeviceDealing, sourceShare } from "./device-dealing.ts";
 import { Entrusting } from "./entrust.ts";
 import { GuardianDealing } from "./guardian-dealing.ts";
@@ -66,6 +65,12 @@ export class KeyChanges {
     this.entrusting = new Entrusting(context, this.#proposer);
   }
 
+  /** Waits until the keys that a former member held have been reshared, and the data key has followed. */
+  async reshared(signal: AbortSignal | undefined): Promise<void> {
+    await whileMember(this.#context, "resharing", signal, (stop) => this.removals.reshared(stop));
+    await this.#rewrap.settle();
+  }
+
   async makeKey(keyset: string, key: NewKey): Promise<void> {
     requireMembers(key);
     return this.#propose(async () => this.#generation.draftNew(keyset, key), key);
@@ -84,7 +89,7 @@ export class KeyChanges {
   async removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
     const { former } = this.#context.ledger.state.constitution;
     // A repeated call succeeds even on the device that it has removed.
-    if (idsOf(former).includes(id) && membershipOf(this.#context) !== "voter") return;
+    if (idsOf(former).includes(id) && this.#context.standing().membership !== "voter") return;
     const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
     const isThresholdChosen = (): boolean => options.threshold !== undefined;
     return this.#propose(
@@ -135,7 +140,7 @@ export class KeyChanges {
       // A device that removes itself first runs its hook. The account can change meanwhile, so the
       // plan is drafted again.
       if (drafted?.remove.includes(device.id) === true) {
-        await this.#context.hooks.beforeLeaving?.({ isOwnCall: true, signal });
+        await this.#context.home.beforeLeaving({ isOwnCall: true, signal });
         drafted = await draft();
       }
       if (drafted === undefined) return undefined;
@@ -149,7 +154,7 @@ export class KeyChanges {
         remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
       };
     }, options);
-    if (membershipOf(this.#context) === "removed") return;
+    if (this.#context.standing().membership === "removed") return;
     for (const { keyset } of changedKeys)
       if (isThresholdChosen(keyset)) recordChosenThreshold(this.#context, keyset);
     await this.entrusting.settle();

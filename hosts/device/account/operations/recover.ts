@@ -17,10 +17,13 @@ import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { Protocol } from "../../../../dsl/application/protocol.ts";
 import { recoveryProtocol } from "../../../../protocols/index.ts";
-import { isRecovering, recoveringRoster } from "../../../../protocols/recovery/account.ts";
+import {
+  isRecovering,
+  recoveringRoster,
+  abortReasons,
+} from "../../../../protocols/recovery/account.ts";
 import { recoveryRequest } from "../../../../protocols/recovery/request.ts";
 import type { Asking, KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
-import { abortReasons } from "../../../../protocols/recovery/account.ts";
 import { abortsShowNoVeto } from "../../../../runtime/session/role/abort-reasons.ts";
 import { votingKeyMade } from "../../../../runtime/membership/voting-memory.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
@@ -42,7 +45,6 @@ import { isVetoed, remainingGuardians } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
-import { removalOf } from "../standing.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
@@ -308,7 +310,7 @@ export class Recoveries {
       invitation.roles.includes("owner") &&
       attempt.params.remove.every((one) => one.device !== device.id);
     const isWanted = await this.#ask(invitation, attempt, isSurvivor);
-    if (isWanted === false && removalOf(this.#context)?.by !== "vote")
+    if (isWanted === false && this.#context.standing().removal?.by !== "vote")
       run.cancel(
         `the user of ${device.id} rejected the recovery${missingRecoveryPolicyHint(this.#context)}`,
       );

@@ -18,6 +18,7 @@ import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
 import type { DeviceDealing } from "./device-dealing.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 export class Removals {
   readonly #context: KeyContext;
@@ -28,7 +29,7 @@ export class Removals {
     this.#context = context;
     this.#proposer = proposer;
     this.#dealing = dealing;
-    context.reconciler.add({ kind: "reshare", due: () => this.#due() });
+    context.reconciler.add({ kind: "reshare", on: ON_MEMBERS, due: () => this.#due() });
   }
 
   /**

@@ -22,9 +22,9 @@ import {
   writeRecord,
 } from "../secret-records.ts";
 import { requireStanding } from "../refusal.ts";
-import { membershipOf } from "../standing.ts";
 import { guardiansOf } from "../sharing.ts";
 import { kitsOf } from "../kit-records/notes.ts";
+import { ON_VOTERS } from "../reconcile.ts";
 
 /**
  * Epochs that the other devices wait for the first online device to rotate the data key. Two new
@@ -58,7 +58,7 @@ export class Rewrap {
 
   start(): void {
     const { reconciler, ledger, signal } = this.#context;
-    reconciler.add({ kind: "rewrap", on: ["voter"], due: () => this.#due() });
+    reconciler.add({ kind: "rewrap", on: ON_VOTERS, due: () => this.#due() });
     const stop = ledger.subscribe(() => reconciler.wake(), { session: SECRETS_SESSION });
     anySignal([signal]).addEventListener("abort", stop, { once: true });
   }
@@ -79,13 +79,13 @@ export class Rewrap {
    */
   async currentKey(): Promise<DataKey> {
     return this.#serialized(async () => {
-      if (membershipOf(this.#context) === "removed") {
+      if (this.#context.standing().membership === "removed") {
         const latest = (await this.keys.current()) ?? (await this.keys.all()).at(-1);
         if (latest !== undefined) return latest;
         requireStanding(this.#context, "encryption without a data key");
       }
       await this.#runPendingSteps();
-      if (this.#context.suspension() === undefined && (await this.#needsRotation()))
+      if (this.#context.standing().restoring === undefined && (await this.#needsRotation()))
         return this.#generate("regular");
       return (await this.keys.current()) ?? this.#generate("interim");
     });
@@ -98,7 +98,7 @@ export class Rewrap {
   async settle(): Promise<void> {
     const context = this.#context;
     const { reconciler, recoverySet, ledger, time } = context;
-    if (guardiansOf(ledger).length === 0 || membershipOf(context) === "removed") return;
+    if (guardiansOf(ledger).length === 0 || context.standing().membership === "removed") return;
     const isSettled = async (): Promise<boolean> =>
       this.keys.currentIds().length > 0 && (await this.isEscrowed()) && recoverySet.isDelivered();
     await reconciler.until(isSettled, { deadline: time.epoch() + SETTLE_WAIT });
@@ -159,12 +159,12 @@ export class Rewrap {
     const kinds = new Set(held.map((key) => this.keys.kindOf(key)));
     const knowsHistory = kinds.has("regular") && !kinds.has(undefined);
     const isAlone = voterIds(context).length === 1;
-    return knowsHistory || isAlone || context.hooks.isRelayUnread?.() !== true;
+    return knowsHistory || isAlone || context.home.hasReadRelay();
   }
 
   async #generate(kind: KeyKind): Promise<DataKey> {
-    const suspension = this.#context.suspension();
-    if (suspension !== undefined) throw suspension;
+    const { restoring } = this.#context.standing();
+    if (restoring !== undefined) throw restoring.error;
     const made = await this.keys.generate(kind);
     await this.#runPendingSteps();
     return made;
@@ -198,7 +198,7 @@ export class Rewrap {
   async #nextStep(): Promise<Step | undefined> {
     const context = this.#context;
     const keys = await this.keys.all();
-    if (context.signal.aborted || membershipOf(context) !== "voter") return undefined;
+    if (context.signal.aborted || context.standing().membership !== "voter") return undefined;
     if (!retiresReplacedKeys(context, context.device.id))
       return () => writeRecord(context, "RetiresReplacedKeys", {});
     if (!recipientKeys(context).has(context.device.id)) return () => publishRecipientKey(context);

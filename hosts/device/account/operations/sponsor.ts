@@ -27,6 +27,11 @@ import { guardiansOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import type { Recoveries } from "./recover.ts";
 import { kitOr } from "../advice.ts";
+import { requireStanding } from "../refusal.ts";
+import type { Standing } from "../standing.ts";
+
+/** A guardian that is left behind may still recover, since thieves may have made the change. */
+const GUARDIAN: readonly Standing[] = ["guardian", "left-behind"];
 
 export class Sponsor {
   readonly #context: KeyContext;
@@ -79,6 +84,7 @@ export class Sponsor {
    * another recovery
    */
   async requireSponsoring(): Promise<void> {
+    requireStanding(this.#context, "a recovery", GUARDIAN);
     const { ledger, device, keys, recoveries, time } = this.#context;
     const { threshold } = (await this.#shareToRecover()).publicPackage;
     for (const attempt of recoveries.sessions.open(time.epoch())) {
@@ -158,6 +164,7 @@ export class Sponsor {
    * been given the new roster. Rejects if it is vetoed, refused or expires.
    */
   async recover(recovery: NewRecovery): Promise<void> {
+    requireStanding(this.#context, "a recovery", GUARDIAN);
     const { time, recoveries, reconciler, signal: closing } = this.#context;
     const [run, attempt] = await this.#start(recovery).finally(() =>
       this.#recoveries.admission.end(),

@@ -15,7 +15,8 @@ import { Call, PEER_WAIT, otherVoters, requireCallable, voterIds } from "../call
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { findOnline, noQuorumError } from "../helpers.ts";
-import { MEMBER, requireStanding } from "../refusal.ts";
+import { MEMBER, requireStanding, whileMember } from "../refusal.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 /** Options of `Home.issueTicket`. @tier everyday */
 export interface TicketOptions extends CallOptions {
@@ -46,6 +47,7 @@ export class Tickets {
     const { reconciler, ledger, device } = context;
     reconciler.add({
       kind: "revoke-tickets",
+      on: ON_MEMBERS,
       due: () => {
         const to = ledger.state.sessionEpoch + 1;
         const request = { session: ledger.account, step: "BumpSessionEpoch", iteration: to };
@@ -128,7 +130,13 @@ export class Tickets {
   /**
    * Revokes all of the account's tickets: votes for the next session epoch, and waits for a quorum.
    */
-  async revoke(options: CallOptions = {}): Promise<void> {
+  revoke(options: CallOptions = {}): Promise<void> {
+    return whileMember(this.#context, "revoking tickets", options.signal, (signal) =>
+      this.#revoke({ signal }),
+    );
+  }
+
+  async #revoke(options: CallOptions): Promise<void> {
     const context = this.#context;
     const { state } = context.ledger;
     const call = new Call(context, "revoking tickets", options);

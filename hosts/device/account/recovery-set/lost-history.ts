@@ -51,6 +51,7 @@ import type { DueWork } from "../reconcile.ts";
 import { secretNotes } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
+import { ON_VOTERS } from "../reconcile.ts";
 
 /** The device that writes a note, with its ledger and clock. */
 type Author = Pick<AccountContext, "ledger" | "device" | "time">;
@@ -119,7 +120,7 @@ export function startHighMarks(context: AccountContext): void {
     const subject = [...unchecked.values()].join() || `restore ${restoreNotes.read(ledger).length}`;
     return [{ subject, waitingFor: [], run }];
   };
-  reconciler.add({ kind: "high-marks", on: ["voter"], due });
+  reconciler.add({ kind: "high-marks", on: ON_VOTERS, due });
 }
 
 /**

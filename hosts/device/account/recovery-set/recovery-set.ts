@@ -33,6 +33,7 @@ import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
 import { pendingSwitches, separatedSince } from "./relay-switches.ts";
 import { kitConsents, kitMembers } from "../kit-records/notes.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 /**
  * One record of the recovery set, with the devices that signed it (`authors`) and the members that
@@ -71,8 +72,8 @@ export class RecoverySet {
     this.#context = context;
     this.#packages = packages;
     const { ledger, reconciler, signal } = context;
-    reconciler.add({ kind: "recovery-set", due: () => this.#due() });
-    reconciler.add({ kind: "relay", due: () => pendingSwitches(context) });
+    reconciler.add({ kind: "recovery-set", on: ON_MEMBERS, due: () => this.#due() });
+    reconciler.add({ kind: "relay", on: ON_MEMBERS, due: () => pendingSwitches(context) });
     const invalidate = ({ session }: SignedEvent): void => {
       if (!EVENT_HASH.test(session)) this.#cached = undefined;
       if (session === copies.session) reconciler.wake();

@@ -60,14 +60,14 @@ export function switchesNotYetAt(
  * switched and not yet heard from a device.
  */
 export function separatedSince(
-  { ledger, device, hooks }: AccountContext,
+  { ledger, device, home }: AccountContext,
   id: string,
 ): number | undefined {
   if (id === device.id) return undefined;
   const isGuardianAskingAboutDevice =
     guardiansOf(ledger).includes(device.id) && voterIds({ ledger }).includes(id);
   return (
-    hooks.unrecordedSwitch?.() ??
+    home.unrecordedSwitch() ??
     switchesNotYetAt(ledger, id, "arrived")[0] ??
     (isGuardianAskingAboutDevice ? switchesNotYetAt(ledger, device.id, "met")[0] : undefined)
   );

@@ -17,6 +17,7 @@ import type { DueWork, PendingWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { REPEAT_WITH_KIT } from "../advice.ts";
 import { kitMembers } from "../kit-records/notes.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 /**
  * The name of the marker that a guardian stores while it admits a recovery's new device. It holds
@@ -35,7 +36,7 @@ export class SponsorAdmission {
 
   constructor(context: KeyContext) {
     this.#context = context;
-    context.reconciler.add({ kind: "recovery", due: () => this.#due() });
+    context.reconciler.add({ kind: "recovery", on: ON_MEMBERS, due: () => this.#due() });
   }
 
   /**

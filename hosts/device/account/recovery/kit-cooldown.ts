@@ -14,6 +14,7 @@ import { confirmRecovery } from "./release.ts";
 import { abortedBy } from "../session-log.ts";
 import { kitVerdicts } from "../kit-records/notes.ts";
 import type { KitVerdict } from "../kit-records/notes.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 export class KitCooldowns {
   readonly #context: KeyContext;
@@ -25,6 +26,7 @@ export class KitCooldowns {
   start(): void {
     this.#context.reconciler.add({
       kind: "recovery",
+      on: ON_MEMBERS,
       due: () => this.#undecided().flatMap((attempt) => this.#due(attempt)),
       dueAt: () => this.#undecided().map((attempt) => this.#endOf(attempt)),
     });

@@ -27,11 +27,11 @@ import { WORDS_STOLEN } from "../advice.ts";
 import { REJOIN } from "../refusal.ts";
 import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
-import { membershipOf } from "../standing.ts";
 import { keepSealedShares } from "../kit-records/sealed-shares.ts";
 import { rosterAfter } from "../recovery-log.ts";
 import type { RecoveryAttempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
+import { ON_MEMBERS } from "../reconcile.ts";
 
 /** Epochs to let a committed session write its end records before the roster changes. */
 const WIND_DOWN_EPOCHS = 3;
@@ -71,12 +71,13 @@ export class RecoveryOutcomes {
     );
     reconciler.add({
       kind: "record",
+      on: ON_MEMBERS,
       due: () => this.#due(async (attempt) => this.#dueEndorsement(attempt)),
     });
     reconciler.add({
       kind: "recovery",
       // A removed device reports the recovery, or gets its membership back through it.
-      on: "all",
+      on: [...ON_MEMBERS, "removed"],
       due: () => this.#due((attempt) => this.#nextStep(attempt)),
     });
   }
@@ -206,7 +207,7 @@ export class RecoveryOutcomes {
       )
     )
       return undefined;
-    if (this.#context.hooks.hasKitSeed?.() === true) return undefined;
+    if (this.#context.home.hasKitSeed()) return undefined;
     const admissionBase = this.#baseIfJustAdmitted(attempt);
     if (admissionBase !== undefined && (recoveries.isByKit(attempt) || this.#hasTakenPart(attempt)))
       return () => this.#adopt(attempt, admissionBase);
@@ -216,7 +217,7 @@ export class RecoveryOutcomes {
     const base = this.#knownBase(attempt);
     // A new device whose rival has used the kit first reports the failure of its own attempt.
     const hasLost =
-      recoveries.isByKit(attempt) && membershipOf(this.#context) === "awaiting-recovery";
+      recoveries.isByKit(attempt) && this.#context.standing().membership === "awaiting-recovery";
     if (base === undefined || hasLost) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
     // The recovery's `owner` role lists the voters that the guardian who started it knew. If they

@@ -12,9 +12,6 @@ import { toVerdict } from "../policy.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 import { cooldownOfKit, isKitId } from "../../../../runtime/account/kit.ts";
 
-/** Each device's pending or given answers, by recovery session id. */
-const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
-
 /**
  * Returns true if the user approves the recovery. It asks `policy.recovery.isWanted` once per
  * session, and again only if that question was withdrawn. An approval is stored as a marker that
@@ -26,8 +23,7 @@ export function confirmRecovery(
   request: RecoveryRequest,
   asking: Asking,
 ): Promise<boolean> {
-  const { device, ledger, policy } = context;
-  const asked = getOrMake(questions, context, () => new Map<string, Promise<boolean>>());
+  const { device, ledger, policy, recoveryAnswers: asked } = context;
   return getOrMake(asked, session, async () => {
     const mark = `compared-${session}`;
     if (hasApproved(ledger, session, device.id) || (await device.erasable.load(mark)) !== undefined)

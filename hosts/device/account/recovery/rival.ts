@@ -15,7 +15,9 @@ export function rivalRecovery(parts: () => readonly [KeyContext, RecoveryOutcome
     isPossible: () => {
       const [context, outcomes] = parts();
       return (
-        context.replacement() !== undefined || outcomes.isAboutToAdopt() || mayMissOne(context)
+        context.recoveries.removing(context.device.id) !== undefined ||
+        outcomes.isAboutToAdopt() ||
+        mayMissOne(context)
       );
     },
     watch: (wake) => {
@@ -28,7 +30,7 @@ export function rivalRecovery(parts: () => readonly [KeyContext, RecoveryOutcome
 
 /** Returns true if the relay may have a recovery that this device has not read. */
 function mayMissOne(context: KeyContext): boolean {
-  const { ledger, backlog, hooks } = context;
+  const { ledger, backlog, home } = context;
   const others = otherVoters(context);
   // A sole device changes its keys without a network.
   if (others.length === 0) return false;
@@ -36,5 +38,5 @@ function mayMissOne(context: KeyContext): boolean {
   if (backlog?.isUnread() === true) return true;
   // Devices that are connected directly can still change the account while the relay is down.
   const online = onlineMembers(context);
-  return hooks.isRelayUnread?.() === true && others.every((id) => !online.includes(id));
+  return !home.hasReadRelay() && others.every((id) => !online.includes(id));
 }

@@ -64,8 +64,6 @@ const damaged = {
  * them.
  */
 export class DataKeys {
-  /** Called when a data key has been stored. */
-  onAdd: (() => void) | undefined;
   readonly #context: AccountContext;
   #keys: readonly DataKey[] | undefined;
   /**
@@ -191,7 +189,7 @@ export class DataKeys {
       keys.map((own) => own.key),
     );
     this.#keys = keys;
-    this.onAdd?.();
+    this.#context.home.onDataKey();
   }
 
   /**

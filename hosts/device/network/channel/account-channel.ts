@@ -83,6 +83,11 @@ export type ChannelState =
   | "empty"
   | "loaded";
 
+/** Returns true if the device has read all that the channel can give it, which may not be all that it needs. */
+export function isRead(state: ChannelState): boolean {
+  return state !== "disconnected" && state !== "loading";
+}
+
 /**
  * Epochs that the first member waits after a removal before it rotates the channel key. Each
  * further member waits `NEXT_AFTER` longer. By then the old channel holds the events from which
@@ -193,9 +198,7 @@ export class AccountChannel {
    * being decrypted.
    */
   isBehind(): boolean {
-    const { state } = this;
-    if (this.isTryingKey) return true;
-    return state === "disconnected" || state === "loading" || this.mailboxes.isBehind();
+    return this.isTryingKey || !isRead(this.state) || this.mailboxes.isBehind();
   }
 
   /** Gives channel keys from elsewhere, as from a recovery kit. One is used if the announcement in force names it. */

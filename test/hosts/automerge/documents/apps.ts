@@ -11,7 +11,6 @@ import type {
 } from "@automerge/automerge-repo";
 import { vi } from "vitest";
 import * as dataKeys from "../../../../hosts/device/account/secrets/data-keys.ts";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import type { Batch } from "../../../../hosts/device/documents/batch.ts";
 import { PieceCodec } from "../../../../hosts/device/documents/pieces.ts";
 import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
@@ -143,7 +142,7 @@ export async function readByNewDevice(world: World, inviter: string, url: Autome
 export async function logOf(world: World, name: string) {
   const open = requireHome(world.home(name), "the test");
   await world.settle();
-  const [key] = await partsOf(open.account).dataKeys.all();
+  const [key] = await open.account.dataKeys.all();
   const logs = world.relay.connect(() => true).logs?.();
   assert(key !== undefined && logs !== undefined);
   const codec = new PieceCodec(key, open.device);

@@ -1,15 +1,14 @@
 /** Adding a device generates no data key, and no document is uploaded again. */
 import { describe, expect, it } from "vitest";
-import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import type { KeyKind } from "../../../../hosts/device/account/secrets/data-keys.ts";
 import { World } from "../../device/world/world.ts";
 import { appOn, joinWithoutKeys, noise, reopen } from "./apps.ts";
+import { deviceOf } from "../../device/parts.ts";
 
 const SIZE = 300_000;
 
 async function kindsOn(world: World, name: string) {
-  const keys = partsOf(requireHome(world.home(name), "the test").account).dataKeys;
+  const keys = deviceOf(world.home(name)).account.dataKeys;
   return (await keys.all()).map((key) => keys.kindOf(key));
 }
 

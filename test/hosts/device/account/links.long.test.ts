@@ -1,6 +1,5 @@
 /** Links are identified by the key that signed the peer's offer. */
 import { beforeAll, expect, it } from "vitest";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { Encryption } from "../../../../hosts/device/account/operations/encrypt.ts";
 import { writeRecord } from "../../../../hosts/device/account/secret-records.ts";
 import { encodeOffer, linkStatement, readOffer } from "../../../../protocols/index.ts";
@@ -10,6 +9,7 @@ import { signatures } from "../../../../runtime/crypto/signature.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import { makeDevice } from "../../../runtime/stage.ts";
 import { World } from "../world/world.ts";
+import { deviceOf } from "../parts.ts";
 
 const world = new World();
 
@@ -32,7 +32,7 @@ async function link(on: string, signer: string, account: string): Promise<Link> 
 }
 
 function cipherOn(name: string) {
-  const context = partsOf(world.home(name).account);
+  const context = deviceOf(world.home(name)).account;
   return { context, cipher: new Encryption(context, context.rewrap, "link") };
 }
 

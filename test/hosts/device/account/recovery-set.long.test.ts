@@ -1,6 +1,5 @@
 /** Whose copies count, and how the relay's copy of the recovery set is kept. */
 import { expect, it } from "vitest";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { secretNotes } from "../../../../hosts/device/account/secret-records.ts";
 import { skipNotes } from "../../../../protocols/ballot/high-marks.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
@@ -8,6 +7,7 @@ import type { SignedEvent } from "../../../../runtime/index.ts";
 import { copies } from "../../../../runtime/ledger/kept-notes.ts";
 import { DAY } from "../world/world.ts";
 import { Scene, of } from "./scene.ts";
+import { deviceOf } from "../parts.ts";
 
 async function entrusted(devices: readonly string[], guardians: readonly string[]): Promise<Scene> {
   const w = await Scene.create(devices, guardians);
@@ -40,7 +40,8 @@ it("takes a link that a removed device signed later only from a threshold of gua
   });
   const roster = changedByHand(w.on("phone").agent.ledger, { remove: ["stolen"] });
   for (const name of ["phone", "bob", "cy"]) await w.run(w.home(name).adopt(roster));
-  const trusted = () => partsOf(w.on("phone")).recoverySet.trusted(secretNotes.StoredLink);
+  const trusted = () =>
+    deviceOf(w.home("phone")).account.recoverySet.trusted(secretNotes.StoredLink);
   await copy(w, "bob", link);
   expect(trusted()).toEqual([]);
   await copy(w, "cy", link);

@@ -1,7 +1,7 @@
 /** Each member's status after one of them is opened with another relay. */
 import { expect, it } from "vitest";
-import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import { Scene, of } from "./scene.ts";
+import { deviceOf } from "../parts.ts";
 
 const [OLD, NEW] = ["ws://relay.invalid", "ws://new.invalid"];
 
@@ -60,7 +60,7 @@ it.each(["phone", "bob"])("is recoverable again when %s moves back, under any UR
 
 it("notices a switch that version 0.3 has made", async () => {
   const w = await entrusted("phone");
-  const storage = openDevices.get(w.home("phone"))?.storage;
+  const storage = deviceOf(w.home("phone")).storage;
   const place = storage?.saved().place;
   w.relay.down.add("relay.invalid");
   storage?.save({ place: place && { ...place, url: NEW } });

@@ -1,6 +1,5 @@
 /** Keys and members change while the guardians are offline, and then devices are lost. */
 import { afterEach, expect, it, vi } from "vitest";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { readRecords, secretNotes } from "../../../../hosts/device/account/secret-records.ts";
 import { certifiedPackage, describedPackage } from "../../../../protocols/resharing/certificate.ts";
 import { shareStatement } from "../../../../protocols/resharing/checks.ts";
@@ -14,6 +13,7 @@ import { found } from "../../../runtime/stage.ts";
 import { DAY } from "../world/world.ts";
 import { sampled } from "../../../seed.ts";
 import { MAIL, Scene, of } from "./scene.ts";
+import { deviceOf } from "../parts.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
 const DATA = Uint8Array.of(7);
@@ -43,7 +43,7 @@ async function recover(w: Scene, lost = ["phone"], name = "new") {
 /** Whether what the device encrypts now is under a data key that is escrowed to this key. */
 async function isExposed(w: Scene, name: string, key: Uint8Array): Promise<boolean> {
   const ciphertext = toHex(await w.run(w.home(name).encrypt(DATA)));
-  return readRecords(partsOf(w.on(name)), "EscrowedDataKey").some(
+  return readRecords(deviceOf(w.home(name)).account, "EscrowedDataKey").some(
     ({ id, groupKey }) => equalBytes(groupKey, key) && ciphertext.includes(id),
   );
 }
@@ -196,7 +196,7 @@ it.each([
   expect(certifiedPackage(account, certificate)).toBeDefined();
   const record = { certificate, serial: 2 ** 50, excluded: [] };
   noteType("keys", "RecordGuardianPackage", anything()).write(w.on("bob").agent, record);
-  const { packages } = partsOf(phone.account);
+  const { packages } = deviceOf(phone).account;
   // A guardian that cheats would not report its share as missing.
   vi.spyOn(packages, "holdersOf").mockImplementation((shared) => shared.members);
   await w.pass(60);

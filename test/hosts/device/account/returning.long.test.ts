@@ -2,9 +2,9 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { DAY } from "../world/world.ts";
 import { MAIL, Scene, of } from "./scene.ts";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { postpone } from "../../../../hosts/device/account/key-change/postponed.ts";
 import { AccountChannel } from "../../../../hosts/device/network/channel/account-channel.ts";
+import { deviceOf } from "../parts.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
 const DATA = Uint8Array.of(7);
@@ -174,7 +174,7 @@ it("asks before a device that claims a postponement brings back a guardian that 
   await w.run(w.home("phone").replaceKey("dkd"));
   await w.run(w.home("phone").entrust("dkd", of(2, "bob", "cy")));
   isWilling = false;
-  postpone(partsOf(w.on("phone")), "dkd", ["di"]);
+  postpone(deviceOf(w.home("phone")).account, "dkd", ["di"]);
   await w.pass(DAY);
   expect(await guardiansOfKey(w)).toEqual(["bob", "cy"]);
   expect(asked).toHaveLength(3);

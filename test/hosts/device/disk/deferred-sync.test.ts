@@ -1,11 +1,11 @@
 /** A device syncs its peers' session events late, but before anything depends on them. */
 import { expect, it, onTestFinished } from "vitest";
-import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
 import { LOGIN, MAIL, Scene, of } from "../account/scene.ts";
 import { Shop } from "../home/shop.ts";
 import { LogWatch, isLog } from "./log-watch.ts";
+import { deviceOf } from "../parts.ts";
 
 const DEVICES = ["a", "b", "c"];
 
@@ -69,7 +69,7 @@ async function watched(prepare?: (home: Home) => Promise<unknown>) {
 it.each<[string, (scene: Awaited<ReturnType<typeof watched>>) => unknown]>([
   ["it saves its mailbox position", ({ world }) => world.pass(12)],
   ["it closes", ({ world }) => world.close("watcher")],
-  ["its disk has settled", ({ home }) => openDevices.get(home)?.storage.disk.settle()],
+  ["its disk has settled", ({ home }) => deviceOf(home).storage.disk.settle()],
   ["it makes a receipt", ({ home, id }) => home.receipt(id)],
   ["it reports a new status", ({ home }) => home.status()],
   ["a call ends", ({ home }) => home.derive(MAIL).catch(() => undefined)],

@@ -1,12 +1,10 @@
 /** Who can make a kit, what a dishonest holder or a thief achieves, and what `status()` counts. */
 import { expect, it } from "vitest";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { sealedShares } from "../../../../hosts/device/account/kit-records/notes.ts";
 import { openDataKeys, openKey } from "../../../../hosts/device/account/kits/open-keys.ts";
 import { kitSecrets } from "../../../../hosts/device/account/kits/secrets.ts";
 import { eventsIn } from "../../../../hosts/device/account/kits/succession.ts";
 import { seedOf } from "../../../../hosts/device/account/kits/words.ts";
-import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import { findCard, openChannelKeys } from "../../../../hosts/device/kits/card-log.ts";
 import { isRecoveryKit } from "../../../../index.ts";
 import { readBatch } from "../../../../hosts/device/network/channel/event-batch.ts";
@@ -18,6 +16,7 @@ import { scalars } from "../../../../runtime/crypto/ristretto.ts";
 import { found } from "../../../runtime/stage.ts";
 import { DAY, HOUR, World } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
+import { deviceOf } from "../parts.ts";
 
 const THREE = ["laptop", "phone", "tablet"];
 const never = () => new Promise<boolean>(() => undefined);
@@ -90,7 +89,7 @@ it("recovers although one holder seals a wrong share and a wrong data key", asyn
   const laptop = await world.account(THREE);
   await world.run(laptop.makeKey("dkd", { members: THREE, threshold: 2 }));
   const check = await fill(world, "phone");
-  const { shares, dataKeys } = partsOf(laptop.account);
+  const { shares, dataKeys } = deviceOf(laptop).account;
   const wrong = scalars.toBytes(7n);
   const [all, keys] = [await shares.all(), await dataKeys.all()];
   shares.all = async () => all.map((share) => ({ ...share, secret: wrong }));
@@ -99,7 +98,7 @@ it("recovers although one holder seals a wrong share and a wrong data key", asyn
   // It also describes a sharing in which it has the whole key.
   const { publicPackage } = found(all[0]);
   const whole = { keyset: "dkd", members: ["laptop"], commitments: [publicPackage.groupKey] };
-  sealedShares.write(partsOf(laptop.account), { ...whole, to: id, sealed: wrong });
+  sealedShares.write(deviceOf(laptop).account, { ...whole, to: id, sealed: wrong });
   expect(await world.run(world.home("phone").checkKit(words))).toBe(true);
   await lose(world, "phone", "laptop", "tablet");
   await recoverWith(world, "new", words);
@@ -145,7 +144,7 @@ it("gives a revoked kit nothing new, whatever it decrypts at the relay", async (
   const before = await steal();
   expect(before).toMatchObject({
     key: expect.any(Uint8Array),
-    dataKeys: partsOf(home.account).dataKeys.currentIds(),
+    dataKeys: deviceOf(home).account.dataKeys.currentIds(),
   });
   await world.run(home.revokeKit(id));
   const revokedAt = world.clock.now;
@@ -158,8 +157,8 @@ it("gives a revoked kit nothing new, whatever it decrypts at the relay", async (
   expect(after).toMatchObject({ channelKeys: before.channelKeys, dataKeys: before.dataKeys });
   expect(after.latest).toBeLessThanOrEqual(revokedAt);
   expect(
-    partsOf(home.account)
-      .dataKeys.currentIds()
+    deviceOf(home)
+      .account.dataKeys.currentIds()
       .filter((one) => after.dataKeys.includes(one)),
   ).toEqual([]);
   await world.pass(31 * DAY);
@@ -260,7 +259,7 @@ it("notices within a day that the start of the recovery set was deleted", async 
   await world.pass(2 * DAY);
   expect([...shown]).toEqual([true]);
   const logs = found(world.relay.connect(() => true).logs?.());
-  const channel = logIdOf(found(openDevices.get(home)?.relay).place().channelKey, "recovery-set");
+  const channel = logIdOf(found(deviceOf(home).relay).place().channelKey, "recovery-set");
   let cursor = "";
   const stop = logs.read(channel, "", (page) => (cursor = page.cursor));
   await world.until(() => cursor !== "");
@@ -276,7 +275,7 @@ it("notices within a day that the start of the recovery set was deleted", async 
 it("refills a deleted recovery set although a stranger has announced a later channel key", async () => {
   const { world, home, words } = await withKit(["phone"], { threshold: 1 });
   const check = await fill(world, "phone");
-  const { relay, device, ledger } = found(openDevices.get(home));
+  const { relay, device, ledger } = deviceOf(home);
   const board = found(relay).accountChannel.board.relayChannel;
   const channel = logIdOf(found(relay).place().channelKey, "recovery-set");
   await world.close("phone");

@@ -1,9 +1,8 @@
 /** A relay that the account has left still has an old copy of it, which a kit must not take for the current one. */
 import { expect, it } from "vitest";
-import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
-import { found } from "../../../runtime/stage.ts";
 import type { World } from "../world/world.ts";
 import { fill, lose, recoverWith, withKit } from "./scene.ts";
+import { deviceOf } from "../parts.ts";
 
 const [FIRST, SECOND] = ["ws://relay.invalid", "ws://second.invalid"];
 
@@ -44,7 +43,7 @@ it("keeps the other devices and the kit together, whenever a device crashes as i
     await world.open("tablet");
     await world.pass(30);
     const [one, other] = ["laptop", "tablet"].map(
-      (name) => found(openDevices.get(world.home(name))).relay?.place().url,
+      (name) => deviceOf(world.home(name)).relay?.place().url,
     );
     expect(other).toBe(one);
     const check = await fill(world, "laptop");

@@ -5,11 +5,10 @@ import { changedByHand } from "../../../../runtime/index.ts";
 import { DAY } from "../world/world.ts";
 import type { World } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
-import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
-import { documentCustody } from "../../../../hosts/device/documents/custody.ts";
 import { secretNotes } from "../../../../hosts/device/account/secret-records.ts";
 import { found } from "../../../runtime/stage.ts";
 import { logIdOf } from "../../../../hosts/device/network/channel/relay-channel.ts";
+import { deviceOf } from "../parts.ts";
 
 async function storedSharings(world: World, name: string) {
   const sharings = (await world.device(name).storedShares()).map((one) => one.publicPackage);
@@ -38,7 +37,7 @@ it("recovers an account without a key, a year later and then again", async () =>
     for (const check of checks) await check(name);
     expect(world.device(name).questions).toEqual([]);
   }
-  const { ledger } = found(openDevices.get(world.home("fourth")));
+  const { ledger } = deviceOf(world.home("fourth"));
   expect(ledger.sessions().flatMap((session) => ledger.forks(session))).toEqual([]);
   expect(await statusOf(world, "fourth")).toMatchObject({ recoverable: true, pending: [] });
   expect(world.errors).toEqual([]);
@@ -295,7 +294,7 @@ it.each(["deleted", "left"])(
   "refuses a revoked kit that had fallen behind, if its recovery set is %s",
   async (set) => {
     const { world, home, words, id } = await withKit(["laptop", "phone"]);
-    const { storage } = found(openDevices.get(home));
+    const { storage } = deviceOf(home);
     world.crash("phone");
     await world.run(home.adopt(changedByHand(home.account.agent.ledger, { remove: ["phone"] })));
     await world.settle();
@@ -360,7 +359,7 @@ it.each([
 it("deletes the former recovery set after a restart during the key rotation, and after a restore", async () => {
   const { world, home, id } = await withKit(["phone"], { threshold: 1 });
   await makeKit(world, "phone");
-  const { relay, storage } = found(openDevices.get(home));
+  const { relay, storage } = deviceOf(home);
   const channel = logIdOf(found(relay).place().channelKey, "recovery-set");
   const stored = () =>
     world.run(
@@ -395,7 +394,7 @@ it("reaches a survivor that was closed between announcing a channel key and seal
   const check = await fill(world, "laptop");
   await world.run(home.removeDevice("bob"));
   world.crash("phone");
-  const { relay, storage } = found(openDevices.get(home));
+  const { relay, storage } = deviceOf(home);
   world.device("laptop").failsWrite = () => {
     if (
       storage.saved().place?.left === 0 &&
@@ -448,7 +447,7 @@ it("recovers the account as it was before a manual override, if every device is 
 it.each(["a day", "checkKit"])("posts deleted documents again after %s", async (trigger) => {
   const { world, home, words } = await withKit(["phone"]);
   const check = await fill(world, "phone");
-  const log = found(documentCustody(found(openDevices.get(home))).start().logs.current);
+  const log = found(deviceOf(home).documents.start().logs.current);
   await world.run(log.truncate(log.cursor));
   if (trigger === "a day") await world.pass(DAY + 60);
   else expect(await world.run(home.checkKit(words))).toBe(true);
@@ -460,7 +459,7 @@ it.each(["a day", "checkKit"])("posts deleted documents again after %s", async (
 it("fails checkKit while the relay refuses documents that it has deleted", async () => {
   const { world, home, words } = await withKit(["phone"]);
   await fill(world, "phone");
-  const log = found(documentCustody(found(openDevices.get(home))).start().logs.current);
+  const log = found(deviceOf(home).documents.start().logs.current);
   await world.run(log.truncate(log.cursor));
   world.relay.quota = 1;
   expect(await world.run(home.checkKit(words))).toBe(false);
@@ -474,7 +473,7 @@ it.each(["is lost", "gets space"])(
     const { id } = await makeKit(world, "phone");
     const check = await fill(world, "phone");
     // The next data key is announced, and cannot be wrapped for the kit.
-    found(openDevices.get(home)).ledger.subscribe((event) => {
+    deviceOf(home).ledger.subscribe((event) => {
       if (secretNotes.NewDataKey.matches(event)) world.device("phone").failsWrite = () => true;
     });
     await world.run(home.revokeKit(id));

@@ -1,6 +1,5 @@
 /** A recovery as its owner would arrange it: with as few guardians as it takes. */
 import assert from "node:assert/strict";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import type { HomeStatus, KeyStatus } from "../../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../../../runtime/index.ts";
@@ -17,6 +16,7 @@ import { checkSecretsOn } from "./invariants.ts";
 import type { Life, Operation } from "./life.ts";
 import { allOf, holdersOf } from "./prediction.ts";
 import { FOLLOW_UPS, attemptsOn, awaitOpening, openBriefly, visitUntilOver } from "./visits.ts";
+import { deviceOf } from "../parts.ts";
 
 /** What a recovery must bring back, going by one device's status at the moment of the loss. */
 export interface Prospect {
@@ -171,7 +171,7 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
 
 /** Whether the guardians have given the new device a key that the account no longer had. */
 function hasUsedReplacedKey(life: Life, id: string): boolean {
-  const { recoveries, packages } = partsOf(life.home(id).account);
+  const { recoveries, packages } = deviceOf(life.home(id)).account;
   const last = recoveries.chronological().findLast((one) => recoveries.adopted(one));
   const shared = last && packages.find(last.params.packageHash);
   return shared !== undefined && !packages.isOfCurrentKey(shared);

@@ -1,8 +1,8 @@
 /** Compares each device's standing with what has happened to it in the life. */
 import assert from "node:assert/strict";
 import type { Home, HomeStatus } from "../../../../hosts/device/index.ts";
-import { openDevices } from "../../../../hosts/device/context/lifecycle.ts";
 import type { Life, Machine } from "./life.ts";
+import { deviceOf } from "../parts.ts";
 
 type Standing = HomeStatus["standing"];
 
@@ -26,10 +26,10 @@ function possibleStandings(life: Life, id: string, machine: Machine): readonly S
  * polls in every epoch of a simulated year.
  */
 export function watchStanding(life: Life, home: Home, machine: Machine): void {
-  const open = openDevices.get(home) ?? assert.fail("not a Home");
+  const open = deviceOf(home);
   let last: Standing | undefined;
   open.watch(() => {
-    const { standing } = open;
+    const standing = open.standing().name;
     if (standing === last) return;
     last = standing;
     if (standing === "removed") life.model.sayRemoved.add(home.id);

@@ -9,7 +9,7 @@ import { RelayChannel } from "../../../../hosts/device/network/channel/relay-cha
 import { eventHash } from "../../../../runtime/event/envelope.ts";
 import { DeviceNetwork } from "../../../../hosts/device/network/network.ts";
 import { startRelay } from "../../../../hosts/relay/server.ts";
-import { connectRelay } from "../../../../hosts/device/network/relay.ts";
+import { connectRelay } from "./connect-relay.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import {
   DeviceAgent,
@@ -25,6 +25,7 @@ import { clientOf, relayWith } from "../../relay/harness.ts";
 import { atOnce } from "../../../../runtime/platform/files.ts";
 import type { Device } from "../../../../runtime/index.ts";
 import { idleClock } from "../../../idle-clock.ts";
+import { deviceOf } from "../parts.ts";
 
 const devices = Object.fromEntries(
   ["alice", "bob", "carol"].map((id) => {

@@ -9,7 +9,7 @@ import WebSocket from "isomorphic-ws";
 import { expect, it, onTestFinished } from "vitest";
 import type { RelayAccess } from "../../../../hosts/device/transport/place.ts";
 import { readRelayMessage } from "../../../../hosts/wire/relay-messages.ts";
-import { connectRelay } from "../../../../hosts/device/network/relay.ts";
+import { connectRelay } from "./connect-relay.ts";
 import { DeviceAgent, MemoryLedger, accountRoster, publicSide } from "../../../../runtime/index.ts";
 import { makeDevice } from "../../../runtime/stage.ts";
 import { eventually, relayWith } from "../../relay/harness.ts";

@@ -1,10 +1,10 @@
 /** A device that has not followed a removal must not give the removed device the data keys made since. */
 import { expect, it } from "vitest";
-import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { readRecords } from "../../../../hosts/device/account/secret-records.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { joinWithoutKeys } from "../../automerge/documents/apps.ts";
 import { World } from "../world/world.ts";
+import { deviceOf } from "../parts.ts";
 
 const NOTE = Uint8Array.of(7);
 
@@ -26,8 +26,8 @@ it.each(Object.entries(MEANWHILE))("withholds a later key while the phone %s", a
   await w.pass(120);
 
   expect(await w.run(w.home("phone").decrypt(ciphertext))).toEqual(NOTE);
-  const later = (await partsOf(laptop.account).dataKeys.current())?.id;
-  const wraps = readRecords(partsOf(w.home("phone").account), "WrappedDataKey");
+  const later = (await deviceOf(laptop).account.dataKeys.current())?.id;
+  const wraps = readRecords(deviceOf(w.home("phone")).account, "WrappedDataKey");
   expect(wraps.filter(({ id, to }) => id === later && to === "tablet")).toEqual([]);
   await expect(w.run(w.home("tablet").decrypt(ciphertext))).rejects.toMatchObject({
     name: "ProtocolError",

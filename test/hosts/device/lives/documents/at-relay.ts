@@ -2,7 +2,6 @@
 import { isValidAutomergeUrl } from "@automerge/automerge-repo";
 import type { AutomergeUrl } from "@automerge/automerge-repo";
 import { requireHome } from "../../../../../hosts/automerge/documents/require-home.ts";
-import { partsOf } from "../../../../../hosts/device/account/device.ts";
 import { Assembly } from "../../../../../hosts/device/documents/assembly.ts";
 import { decodeBatch } from "../../../../../hosts/device/documents/batch.ts";
 import { isTombstone } from "../../../../../hosts/device/documents/part.ts";
@@ -18,9 +17,7 @@ import type { Copy } from "./model.ts";
 export async function collectKeys(life: Life): Promise<void> {
   for (const id of life.machines.keys()) {
     const { account, device } = requireHome(life.home(id), "the test");
-    for (const key of await partsOf(account)
-      .dataKeys.all()
-      .catch(() => []))
+    for (const key of await account.dataKeys.all().catch(() => []))
       getOrMake(life.model.documents.codecs, key.id, () => new PieceCodec(key, device));
   }
 }

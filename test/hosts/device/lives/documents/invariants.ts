@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { ProtocolError } from "../../../../../dsl/index.ts";
 import { dismissUnreadable } from "../../../../../hosts/automerge/index.ts";
-import { partsOf } from "../../../../../hosts/device/account/device.ts";
 import { documentChannel } from "../../../../../hosts/device/documents/fences.ts";
 import { sum } from "../../../../bench/timing.ts";
 import { HOUR } from "../../world/world.ts";
@@ -10,6 +9,7 @@ import type { Life } from "../life.ts";
 import { collectKeys, copyAtRelay, hostOf, watchTruncations } from "./at-relay.ts";
 import { DELETED, covers, shows } from "./model.ts";
 import type { Copy } from "./model.ts";
+import { deviceOf } from "../../parts.ts";
 
 /** From the error of a device that finds none of the account's documents. */
 export const EMPTY_RELAY = "the relay has none";
@@ -169,7 +169,7 @@ function divergence(life: Life, devices: readonly string[]): string | undefined 
 /** Counts the logs of all data keys together. */
 async function checkBounded(life: Life, id: string): Promise<void> {
   const { world, model, relayHost } = life;
-  const keys = await world.run(partsOf(life.home(id).account).dataKeys.all());
+  const keys = await world.run(deviceOf(life.home(id)).account.dataKeys.all());
   const copy = life.app(id).copy();
   const held = model.documents.edits.filter((edit) => shows(copy, edit));
   const content = sum(held.map(({ value }) => value.length + EDIT_BYTES));

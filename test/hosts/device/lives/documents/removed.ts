@@ -1,6 +1,5 @@
 /** A removed device that is used again. The owner's devices must neither heed it nor send it anything. */
 import assert from "node:assert/strict";
-import { partsOf } from "../../../../../hosts/device/account/device.ts";
 import { Assembly } from "../../../../../hosts/device/documents/assembly.ts";
 import { PieceCodec } from "../../../../../hosts/device/documents/pieces.ts";
 import { requireHome } from "../../../../../hosts/automerge/documents/require-home.ts";
@@ -40,7 +39,7 @@ async function ignoreRemoval(life: Life, id: string): Promise<void> {
   model.urls.push(url);
   life.note(`${id}: post ${model.nameOf(record(life, id, { url, field, value }))} regardless`);
   const read: Uint8Array[] = [];
-  for (const key of await world.run(partsOf(account).dataKeys.all())) {
+  for (const key of await world.run(account.dataKeys.all())) {
     const [codec, assembly] = [new PieceCodec(key, device), new Assembly()];
     logs.read(codec.channel, "", ({ messages }) => {
       for (const opened of messages.map((message) => codec.open(message)))

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { openDataKeys, openKey } from "../../../../../hosts/device/account/kits/open-keys.ts";
 import { kitSecrets } from "../../../../../hosts/device/account/kits/secrets.ts";
 import { seedOf } from "../../../../../hosts/device/account/kits/words.ts";
-import { partsOf } from "../../../../../hosts/device/account/device.ts";
 import { withKitView } from "../../../../../hosts/device/kits/look-up.ts";
 import type { VisitOptions } from "../../../../../hosts/device/kits/relay-visit.ts";
 import { recoverAccount } from "../../../../../hosts/device/index.ts";
@@ -13,6 +12,7 @@ import type { Life } from "../life.ts";
 import { ADVICE, validKits } from "./calls.ts";
 import type { PaperKit } from "./model.ts";
 import type { KitView } from "../../../../../hosts/device/kits/look-up.ts";
+import { deviceOf } from "../../parts.ts";
 
 /** @param online the devices that are online and have the latest constitution */
 export async function checkKits(
@@ -71,7 +71,7 @@ async function checkOpens(life: Life, id: string, kit: PaperKit): Promise<void> 
   const { world, model } = life;
   const [home, host] = [life.home(id), hostOf(life, id)];
   const { hash, keys } = home.constitution;
-  const dataKeys = await world.run(partsOf(home.account).dataKeys.all());
+  const dataKeys = await world.run(deviceOf(home).account.dataKeys.all());
   const claim = `${id} counts ${kit.id}, but its words`;
   await world.run(
     readWith(life, host, kit, async (view) => {

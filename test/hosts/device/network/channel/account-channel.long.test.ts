@@ -10,7 +10,7 @@ import {
   joinAccount,
   keptDevice,
 } from "../../../../../hosts/device/index.ts";
-import { connectRelay } from "../../../../../hosts/device/network/relay.ts";
+import { connectRelay } from "../connect-relay.ts";
 import { startRelay } from "../../../../../hosts/relay/server.ts";
 import { accepted } from "../../../../../dsl/index.ts";
 import { seededEntropy } from "../../../../../runtime/crypto/entropy.ts";

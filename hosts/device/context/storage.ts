@@ -1,14 +1,12 @@
 /**
- * Opens the three components of a device for `OpenDevice`: its storage, its peer network and its
- * relay connection. Each function adds its cleanup to `closers`.
+ * Opens a device's key store and ledger, with the other state that it keeps in its folder.
  *
  * A device changes relays in two ways. In a *move* (`Home.moveRelay`), the documents are copied and
  * the account is told. In a *switch*, the device is just opened with another `relay` URL.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { present } from "../../../dsl/support/defined-fields.ts";
 import type { StretchedKey } from "../../../runtime/crypto/vault.ts";
-import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
+import type { Device, MemoryLedger } from "../../../runtime/index.ts";
 import type { Disk, DiskAccess, Files } from "../../../runtime/platform/files.ts";
 import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { checkPolicy } from "../account/policy.ts";
@@ -23,18 +21,11 @@ import { LastRestore } from "../disk/last-restore.ts";
 import { LedgerFirstDisk } from "../disk/ledger-first-disk.ts";
 import { refusingOwnNames } from "../disk/own-names.ts";
 import { SecretFiles } from "../disk/secret-files.ts";
-import { positionStore } from "../disk/positions.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
 import { SALT_BYTES } from "../disk/vault-key.ts";
-import { openDataChannel } from "../network/data-channel.ts";
-import type { Signals } from "../network/data-channel.ts";
-import { cannotListen, listenForDevices } from "../network/listen.ts";
-import { dialDevice } from "../network/web-socket.ts";
+import { cannotListen } from "../network/listen.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
-import { DeviceNetwork } from "../network/network.ts";
-import { connectRelay } from "../network/relay.ts";
-import type { RelayConnection } from "../network/relay.ts";
 import { isUnused } from "../folder/set-up.ts";
 import { downloadRelayClient } from "../folder/downloads.ts";
 import { throwIfCancelled } from "../folder/folder-mutex.ts";
@@ -49,7 +40,7 @@ import type { AccountRecord } from "../folder/folder.ts";
 import type { HomeOptions } from "../folder/options.ts";
 import { closeTimeoutMs } from "../folder/options.ts";
 import { stretch } from "../folder/passphrase.ts";
-import { isBrowser, platformOf, relayAccess } from "../folder/platform.ts";
+import { isBrowser, platformOf } from "../folder/platform.ts";
 import {
   enableLedgerEncryption,
   encryptsLedger,
@@ -59,26 +50,10 @@ import {
 import { keptByDevice } from "../account/history/keep.ts";
 import { retentionOf } from "../account/history/retention.ts";
 import { SECRETS_SESSION } from "../account/secret-records.ts";
-import {
-  uploadDelayAfter,
-  membershipEvents,
-  recoverySetEvents,
-} from "../account/recovery-set/relay-contents.ts";
-import { mailboxPosition } from "../disk/mailbox-position.ts";
-import { setPosition } from "../network/channel/stored-set.ts";
-import { MEMBERSHIP_LOG, RECORDS_LOG } from "../network/channel/stored-sets.ts";
-import type { RecoveryContents } from "../network/channel/stored-sets.ts";
-import { bytes, record } from "../../../runtime/schema.ts";
-import { decidesRecovery } from "../account/recovery-set/recovery-events.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.ts";
-import { supersededLogs } from "../network/channel/superseded-sets.ts";
-
-/**
- * Cleanup functions in the order in which they are called, so the component that was opened last
- * comes first.
- */
-export type Closers = (() => unknown)[];
+import { closeAll } from "./closers.ts";
+import type { Closers } from "./closers.ts";
 
 /** The open key store and ledger of a device, with the other state that it keeps in its folder. */
 export interface Storage {
@@ -324,111 +299,4 @@ function expectedKeyFiles(ledger: MemoryLedger, id: string): Readonly<Record<str
     "data-keys":
       ledger.events({ session: SECRETS_SESSION, type: "WrappedDataKey", authors: [id] }).length > 0,
   };
-}
-
-/**
- * Creates the device's peer network. It accepts direct WebSocket connections if `listen` is set,
- * and uses WebRTC where the platform has it.
- */
-export async function openNetwork(
-  options: HomeOptions & { readonly onChange: () => void },
-  { device, ledger, disk: { afterWriting } }: Storage,
-  closers: Closers,
-): Promise<DeviceNetwork> {
-  const direct = (channel: Channel): void => network.add(channel, "direct");
-  const server = options.listen && (await listenForDevices(options.listen, direct));
-  const findLine =
-    "RTCPeerConnection" in globalThis
-      ? (signals: Signals, calls: boolean) => openDataChannel(signals, calls, options)
-      : undefined;
-  const transports = { ...present({ address: server?.address, findLine }), dial: dialDevice };
-  const network = new DeviceNetwork({ ...options, ...transports, device, ledger, afterWriting });
-  closers.unshift(
-    () => network.close(),
-    () => server?.close(),
-  );
-  return network;
-}
-
-/**
- * Connects to the account's relay. Returns `undefined` if the account has none. `onProgress` is
- * called when more has been read, `onPiece` for each page of a backlog that has more to come, and
- * `onConnect` for each new connection.
- */
-export async function openRelay(
-  options: HomeOptions & {
-    readonly network: DeviceNetwork;
-    readonly isRestoring: () => boolean;
-    readonly isRemoved: () => boolean;
-    readonly hasUnsentKit: () => boolean;
-    readonly onProgress: () => void;
-    readonly onPiece: () => void;
-    readonly onConnect: () => void;
-  },
-  storage: Storage,
-  closers: Closers,
-): Promise<RelayConnection | undefined> {
-  const { device, ledger, disk, store, saved, save } = storage;
-  const { time, onError, network, isRestoring, onProgress, onPiece, onConnect } = options;
-  const { place } = saved();
-  if (place === undefined) return undefined;
-  const relay = await connectRelay(place, {
-    ...relayAccess(options, disk),
-    device,
-    ledger,
-    time,
-    onError,
-    isRestoring,
-    found: (channel) => network.add(channel, "relayed"),
-    onProgress,
-    onPiece,
-    onConnect,
-    positions: positionStore(store, "mailbox", mailboxPosition),
-    lastNotice: positionStore(store, "channel-notice", record({ encoded: bytes() })),
-    recoverySet: recoveryContents(storage),
-    isRemoved: options.isRemoved,
-    hasUnsentKit: options.hasUnsentKit,
-    keep: (next) => save({ place: next }),
-  });
-  closers.unshift(() => network.flush(), relay.leave);
-  return relay;
-}
-
-/**
- * Describes the two sets of events that the relay keeps without expiry for a recovery. The
- * membership votes are permanent: nobody can delete them. The other records can be compacted by the
- * devices. `delayAfter` gives the epochs within which an event is to be uploaded.
- */
-function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents {
-  return {
-    membership: {
-      name: MEMBERSHIP_LOG,
-      isPermanent: true,
-      events: () => membershipEvents(ledger),
-      delayAfter: ({ type }) => (type === "AdoptConstitution" ? 1 : undefined),
-      position: positionStore(store, "membership-position", setPosition, isWhole),
-    },
-    records: {
-      name: RECORDS_LOG,
-      isPermanent: false,
-      events: () => recoverySetEvents(ledger),
-      delayAfter: (event) => uploadDelayAfter(ledger, event),
-      isUrgent: ({ session }) => decidesRecovery(ledger, session),
-      position: positionStore(store, "recovery-set-position", setPosition, isWhole),
-    },
-    superseded: positionStore(store, "superseded-sets", supersededLogs),
-  };
-}
-
-/** Calls every cleanup function, and then throws the first failure. */
-export async function closeAll(closers: Closers): Promise<void> {
-  const failures: unknown[] = [];
-  for (const close of closers.splice(0)) {
-    try {
-      await close();
-    } catch (error) {
-      failures.push(error);
-    }
-  }
-  if (failures.length > 0) throw failures[0];
 }
