@@ -65,3 +65,11 @@ it("ends each waiting call when its signal fires", async () => {
   );
   expect(w.clock.now).toBe(start);
 });
+
+it("keeps a reference to home.account working after the device has caught up", async () => {
+  const { w, phone } = await scene();
+  const { account } = phone;
+  await w.open("laptop");
+  await w.until(() => phone.snapshot().standing === "voter", 60);
+  await expect(w.run(account.count("bills"))).resolves.toBeDefined();
+});
