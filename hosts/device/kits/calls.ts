@@ -22,6 +22,7 @@ import {
 } from "../account/kit-records/notes.ts";
 import { openDataKeys, openKey } from "../account/kits/open-keys.ts";
 import { kitSecrets } from "../account/kits/secrets.ts";
+import type { KitSecrets } from "../account/kits/secrets.ts";
 import { hasEverything, keysOnlyIn } from "../account/kits/status.ts";
 import { SEED_BYTES, seedOf, wordsOf } from "../account/kits/words.ts";
 import type { KeyChangeOptions } from "../account/options.ts";
@@ -30,6 +31,7 @@ import { MEMBER, whileMember } from "../account/refusal.ts";
 import { readRecords } from "../account/secret-records.ts";
 import { idsOf, liveMembers } from "../account/sharing.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
+import { commitmentTo } from "../network/channel/notice.ts";
 import type { DocumentCustody } from "../documents/custody.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import {
@@ -82,6 +84,8 @@ export interface RecoveryKit {
 const MAKING = "making a recovery kit";
 /** The most epochs that a call waits for a kit's records to reach the relay. */
 const UPLOAD_WAIT = 20;
+/** The most times that `checkKit` reads the relay. A removal alone changes the account in several steps. */
+const CHECK_ROUNDS = 8;
 
 export async function makeRecoveryKit(
   open: DeviceContext,
@@ -190,48 +194,109 @@ export async function checkKit(
 ): Promise<boolean> {
   const secrets = kitSecrets(seedOf(words));
   await readyAfterReading(open, signal);
-  open.require("checking a recovery kit", MEMBER);
-  const { ledger, time } = open;
+  for (let round = 1; round <= CHECK_ROUNDS; round += 1) {
+    open.require("checking a recovery kit", MEMBER);
+    const kit = kitOf(open, secrets);
+    if (open.ledger.state.member(kit) === undefined || (id ?? kit) !== kit) return false;
+    const relay = requireRelay(open);
+    await untilUploaded(open, () => isUploadSettled(open, kit), signal);
+    const before = await circumstances(open, kit);
+    const finding = await examine(open, documents, secrets, signal);
+    if (finding === "everything") return true;
+    // The relay is read log by log, so a lack counts only if nothing has changed meanwhile.
+    const hasChanged = async (): Promise<boolean> => (await circumstances(open, kit)) !== before;
+    if (finding === "newer" || !relay.isConnected()) await untilShown(open, hasChanged, signal);
+    open.requireOpen();
+    throwIfCancelled(signal);
+    if (!(await hasChanged())) return false;
+  }
+  throw open.aborted(
+    "Conflict",
+    "the account kept changing while the kit was checked",
+    "Try again",
+  );
+}
+
+/** Returns the id of the present or former kit that has these secrets. */
+function kitOf({ ledger }: DeviceContext, { signing }: KitSecrets): string {
   const kit = allKits(ledger.state.constitution).find(({ signingKey }) =>
-    equalBytes(signingKey, secrets.signing.publicKey),
+    equalBytes(signingKey, signing.publicKey),
   );
-  if (kit === undefined)
-    throw new ProtocolError({
-      code: "InvalidInput",
-      reason: "OtherAccount",
-      what: "the words are valid, but are not those of a kit of this account",
-      todo: "Enter the words that makeRecoveryKit has returned for this account",
-    });
-  if (ledger.state.member(kit.id) === undefined || (id ?? kit.id) !== kit.id) return false;
+  if (kit !== undefined) return kit.id;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    reason: "OtherAccount",
+    what: "the words are valid, but are not those of a kit of this account",
+    todo: "Enter the words that makeRecoveryKit has returned for this account",
+  });
+}
+
+/** Identifies what the kit's view is compared with, and how much of that the relay has. */
+async function circumstances(open: DeviceContext, kit: string): Promise<string> {
   const relay = requireRelay(open);
-  await untilUploaded(open, () => isUploadSettled(open, kit.id), signal);
+  const { url, channelKey } = relay.place();
+  const facts = [
+    open.ledger.state.constitution.hash,
+    url,
+    commitmentTo(channelKey),
+    relay.isConnected(),
+    relay.accountChannel.isSuperseded,
+    dataKeyIds(open),
+    isUploadSettled(open, kit),
+  ];
+  return JSON.stringify(await Promise.all(facts.map(async (fact) => fact)));
+}
+
+/** What the words open at the relay. `newer`: the relay has a change that this device lacks. */
+type Finding = "everything" | "less" | "newer";
+
+async function examine(
+  open: DeviceContext,
+  documents: DocumentCustody,
+  secrets: KitSecrets,
+  signal: AbortSignal | undefined,
+): Promise<Finding> {
   const stop = signal === undefined ? open.closing : anySignal([signal, open.closing]);
-  const options = { connect: open.connectTo.bind(open), time, signal: stop };
-  const opens = (view: KitView): Promise<boolean> => opensAll(open, view);
-  const hasKeys = await withKitView(relay.place().url, secrets, options, opens).catch(
-    (error: unknown) => {
-      open.requireOpen();
-      if (error instanceof ProtocolError && error.code === "NotAdmitted") return false;
-      throw error;
-    },
-  );
+  const options = { connect: open.connectTo.bind(open), time: open.time, signal: stop };
+  const compare = async (view: KitView): Promise<Finding> => {
+    if (await opensAll(open, view)) return "everything";
+    const isNewer =
+      view.ledger.state.constitution.height > open.ledger.state.constitution.height ||
+      view.place.left > requireRelay(open).place().left;
+    return isNewer ? "newer" : "less";
+  };
+  const finding = await withKitView(
+    requireRelay(open).place().url,
+    secrets,
+    options,
+    compare,
+  ).catch((error: unknown): Finding => {
+    open.requireOpen();
+    if (error instanceof ProtocolError && error.code === "NotAdmitted") return "less";
+    throw error;
+  });
   const hasDocuments = await documents.verify(signal);
   open.requireOpen();
   throwIfCancelled(signal);
-  return hasKeys && hasDocuments;
+  return finding === "everything" && !hasDocuments ? "less" : finding;
+}
+
+/** Returns the ids of the data keys that this device has, or that a voter has announced. */
+async function dataKeyIds(open: DeviceContext): Promise<readonly string[]> {
+  const context = open.account;
+  const announced = readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter);
+  return idsOf([...announced, ...(await context.dataKeys.all())]);
 }
 
 /** Returns true if the kit finds this device's membership and channel, and opens every key. */
 async function opensAll(open: DeviceContext, view: KitView): Promise<boolean> {
-  const context = open.account;
   // A recovery's new device is no member for the kit until that recovery commits.
   const { hash, keys } = (beforeAdmission(open.ledger) ?? open.ledger.state).constitution;
   if (view.ledger.state.constitution.hash !== hash) return false;
   if (!equalBytes(view.place.channelKey, requireRelay(open).place().channelKey)) return false;
   for (const key of keys) if ((await openKey(view, key)) === undefined) return false;
   const opened = idsOf(await openDataKeys(view));
-  const announced = readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter);
-  return [...announced, ...(await context.dataKeys.all())].every(({ id }) => opened.includes(id));
+  return (await dataKeyIds(open)).every((id) => opened.includes(id));
 }
 
 /** Removes the kit, and waits until the relay shows that, and briefly for a new channel key. */
@@ -303,15 +368,26 @@ async function untilUploaded(
   condition: () => Awaitable<boolean>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const { time, relay } = open;
+  const { relay } = open;
   relay?.accountChannel.storedSets.flush();
   const mayStop = (): Awaitable<boolean> => {
-    if (open.isClosed || relay?.isConnected() !== true) return true;
+    if (relay?.isConnected() !== true) return true;
     const { storedSets } = relay.accountChannel;
     // Each refusal wakes this wait, so the set's own backoff must pace the retries.
     if (!storedSets.isRefused) storedSets.flush();
     return condition();
   };
+  return untilShown(open, mayStop, signal);
+}
+
+/** Waits briefly for the condition, and shows that in `status().pending`. */
+async function untilShown(
+  open: DeviceContext,
+  condition: () => Awaitable<boolean>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { time } = open;
+  const mayStop = (): Awaitable<boolean> => open.isClosed || condition();
   const watch = (wake: () => void): (() => void) => {
     const stops = [open.watch(wake), open.reconciler.watch(wake)];
     return () => stops.forEach((stop) => stop());

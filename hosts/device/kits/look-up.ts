@@ -51,11 +51,12 @@ interface Stop {
 }
 
 const MAX_MOVES = 16;
+const MAX_LOOK_UPS = 5;
 
 /**
  * Calls `use` with the kit's account, at the relay that it has last moved to.
  * @throws ProtocolError `NotAdmitted` if the relay has no such kit, or it is revoked; `InvalidState`
- * with the reason `Disconnected`
+ * with the reason `Disconnected` or `WrongToken`
  */
 export async function withKitView<Result>(
   url: string,
@@ -67,7 +68,7 @@ export async function withKitView<Result>(
   const visit = async (at: string, moves: number, previous?: Stop): Promise<KitView> => {
     const opened = await RelayVisit.open(at, options);
     visits.push(opened);
-    const view = await lookUp(opened, secrets);
+    const view = await lookUpSteadily(opened, secrets);
     const departure = moves < MAX_MOVES ? await departureOf(view, opened) : undefined;
     if (departure === undefined) return view;
     const stop = { view, departure };
@@ -99,6 +100,29 @@ async function departureOf(
   const moves = new MoveList(ledger, logIdOf(place.channelKey, MOVES_LOG));
   moves.add(await visit.read(place.channelKey, MOVES_LOG));
   return moves.departure(place.url);
+}
+
+/**
+ * The logs are read one after another, and a device may meanwhile put the records under a key that
+ * the kit has not read. So an outcome that speaks against the kit counts only once two look-ups
+ * have read the same.
+ */
+async function lookUpSteadily(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> {
+  let previous: string | undefined;
+  for (let count = 1; ; count += 1) {
+    const isSteady = (): boolean => {
+      const before = previous;
+      previous = visit.takeDigest();
+      return previous === before || count === MAX_LOOK_UPS;
+    };
+    try {
+      const view = await lookUp(visit, secrets);
+      if (view.ahead.length === 0 || isSteady()) return view;
+    } catch (error) {
+      const isRefusal = error instanceof ProtocolError && error.code === "NotAdmitted";
+      if (!isRefusal || isSteady()) throw error;
+    }
+  }
 }
 
 async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> {

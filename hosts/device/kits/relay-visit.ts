@@ -1,5 +1,6 @@
 /** A short connection on which a recovery kit reads whole logs, without a device of its own. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -22,6 +23,8 @@ export class RelayVisit {
   readonly url: string;
   readonly #options: VisitOptions;
   readonly #changes = new Notifier();
+  /** The length and last message of each log that was read since `takeDigest`. */
+  readonly #ends: string[] = [];
   #client: NegotiatedClient | undefined;
   #failure: unknown;
   /** Counts the pages and acknowledgements that have arrived. */
@@ -47,7 +50,14 @@ export class RelayVisit {
   ): Promise<readonly Uint8Array[]> {
     const log = this.#log(key, name);
     await this.#until(() => log.isCurrent).finally(log.close);
+    const { length } = log.repeated;
+    this.#ends.push(`${name} ${length} ${sha256Hex(log.repeated.at(-1) ?? new Uint8Array())}`);
     return log[which];
+  }
+
+  /** Identifies all that was read since the previous call. */
+  takeDigest(): string {
+    return this.#ends.splice(0).toSorted().join();
   }
 
   async readEvents(key: Uint8Array, name: string): Promise<readonly SignedEvent[]> {

@@ -71,6 +71,8 @@ export class MemoryRelay {
   uploadEpochs = 0;
   /** Carries out each truncation. */
   onTruncate = (_host: string, _channel: string, truncate: () => void): void => truncate();
+  /** Called as a client starts to read a log. Returns the epochs until the first page. */
+  onRead = (): number => 0;
   /** Called after a message has been stored. */
   onAppend = (): void => undefined;
   /** Version 0.3 has no headroom, and erases no range. */
@@ -255,7 +257,8 @@ export class MemoryRelay {
       erase: (id, range) =>
         request(() => this.onTruncate(host, id, () => this.#erase(`${host} ${id}`, range))),
       read: (id, cursor, onPage) => {
-        const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true, notBefore: 0 };
+        const notBefore = this.#now() + this.onRead();
+        const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true, notBefore };
         connection.readers.add(reader);
         return () => void connection.readers.delete(reader);
       },
