@@ -54,6 +54,19 @@ const EXPIRED = {
 } as const;
 type Failure = Pick<ProtocolError, "reason" | "what">;
 
+/** A restart finds `unopened` or `open`, by whether the stored seed names a session. */
+type State =
+  | { readonly name: "unopened" }
+  | { readonly name: "open"; readonly session: string }
+  /** The commit has begun. It may succeed even if the session fails meanwhile, and otherwise gives its `refusal`. */
+  | {
+      readonly name: "committing";
+      readonly session: string;
+      readonly refusal: Promise<Failure | undefined>;
+    }
+  /** The recovery has committed or failed, and the seed is erased. */
+  | { readonly name: "over" };
+
 /** Continues this device's recovery from a kit, if it has one. Resolves once that has begun, or after a short wait. */
 export async function resumeKitRecovery(open: DeviceContext): Promise<KitRecovery | undefined> {
   const { store } = open.storage;
@@ -74,25 +87,24 @@ export async function resumeKitRecovery(open: DeviceContext): Promise<KitRecover
 export class KitRecovery {
   readonly #open: DeviceContext;
   readonly #secrets: KitSecrets;
-  #stored: StoredSeed;
-  #state: "running" | "withdrawing" | "over" = "running";
-  #session: SessionRun<unknown> | undefined;
-  /** The commit in progress. It may succeed even if the session fails meanwhile. */
-  #committing: Promise<Failure | undefined> | undefined;
+  readonly #stored: Omit<StoredSeed, "session">;
+  /** The user's request to withdraw, which can come in any state. */
+  readonly #withdrawal = new AbortController();
+  #state: State;
 
-  constructor(open: DeviceContext, stored: StoredSeed) {
+  constructor(open: DeviceContext, { session, ...stored }: StoredSeed) {
     this.#open = open;
     this.#stored = stored;
     this.#secrets = kitSecrets(stored.seed);
+    this.#state = session === undefined ? { name: "unopened" } : { name: "open", session };
   }
 
-  /** Returns true once the recovery has committed or failed. */
   isOver(): boolean {
-    return this.#state === "over";
+    return this.#state.name === "over";
   }
 
   get hasBegun(): boolean {
-    return this.isOver() || this.#stored.session !== undefined;
+    return this.#state.name !== "unopened";
   }
 
   due(): readonly DueWork[] {
@@ -106,8 +118,7 @@ export class KitRecovery {
   /** Ends the attempt, unless the succession shows that it has committed. */
   async cancel(): Promise<void> {
     if (this.isOver()) return;
-    this.#state = "withdrawing";
-    this.#session?.cancel(WITHDRAWN.what);
+    this.#withdrawal.abort();
     if (await untilRead(this.#open, () => this.isOver())) return;
     const todo = "Connect this device, and call cancelRecovery again";
     throw this.#open.error("Timeout", "withdrawing the recovery needs the relay", todo);
@@ -136,30 +147,49 @@ export class KitRecovery {
     await untilRead(open, () => hasReadRelay(open), undefined, Infinity);
     open.requireOpen();
     this.#warnOfOtherRelay();
-    const sponsor: KitSponsor = new KitSponsor(open, {
+    const run = await this.#startRoles(id, off);
+    const withdraw = (): void => run.cancel(WITHDRAWN.what);
+    const { signal } = this.#withdrawal;
+    if (signal.aborted) withdraw();
+    else signal.addEventListener("abort", withdraw, { signal: off });
+    return this.#awaitEnd(run, 3 * cooldownOfKit(id) + STALL);
+  }
+
+  /** Resumes the stored session. If the ledger lacks that, it opens and stores another. */
+  async #startRoles(id: string, off: AbortSignal): Promise<SessionRun<unknown>> {
+    const sponsor: KitSponsor = new KitSponsor(this.#open, {
       id,
       secrets: this.#secrets,
       off,
       publish: () => this.#untilStored(Infinity),
-      commit: async (attempt): Promise<Verdict> => {
-        const failure = await (this.#committing = this.#commit(sponsor, attempt));
-        return failure === undefined ? accepted : rejected("NotCommitted", failure.what);
-      },
+      commit: (attempt) => this.#beginCommit(sponsor, attempt),
     });
-    const run =
-      sponsor.resume(this.#stored.session ?? "") ?? (await sponsor.start(this.#stored.lost));
-    if (!this.isOver() && run.session.id !== this.#stored.session)
-      saveSeed(open.storage.store, (this.#stored = { ...this.#stored, session: run.session.id }));
-    this.#session = run;
-    if (this.#state === "withdrawing") run.cancel(WITHDRAWN.what);
+    const resumed = "session" in this.#state ? sponsor.resume(this.#state.session) : undefined;
+    if (resumed !== undefined) return resumed;
+    const run = await sponsor.start(this.#stored.lost);
+    if (this.isOver()) return run;
+    const { id: session } = run.session;
+    this.#state = { name: "open", session };
+    saveSeed(this.#open.storage.store, { ...this.#stored, session });
+    return run;
+  }
+
+  /** Waits for the roles and their commit, and returns the cause if they have failed. */
+  async #awaitEnd(
+    run: SessionRun<unknown>,
+    epochs: number,
+  ): Promise<Failure | "stalled" | undefined> {
+    const open = this.#open;
     let outcome: PromiseSettledResult<unknown> | undefined;
     void Promise.allSettled([run.result])
       .then(([settled]) => (outcome = settled))
       .finally(() => open.notify());
     open.notify();
     const hasEnded = (): boolean => outcome !== undefined || this.isOver();
-    await until(open, hasEnded, 3 * cooldownOfKit(id) + STALL);
-    const refusal = await this.#committing?.catch(() => undefined);
+    await until(open, hasEnded, epochs);
+    const state = this.#state;
+    const refusal =
+      state.name === "committing" ? await state.refusal.catch(() => undefined) : undefined;
     open.requireOpen();
     if (!hasEnded() && refusal === undefined) return "stalled";
     await until(open, () => outcome !== undefined, WIND_DOWN);
@@ -168,6 +198,14 @@ export class KitRecovery {
     if (open.time.epoch() >= (run.session.expires ?? Infinity)) return EXPIRED;
     const cause: unknown = outcome?.status === "rejected" ? outcome.reason : undefined;
     return refusal ?? (cause instanceof ProtocolError ? cause : undefined);
+  }
+
+  async #beginCommit(sponsor: KitSponsor, attempt: RecoveryAttempt | undefined): Promise<Verdict> {
+    const refusal = this.#commit(sponsor, attempt);
+    if ("session" in this.#state)
+      this.#state = { name: "committing", session: this.#state.session, refusal };
+    const failure = await refusal;
+    return failure === undefined ? accepted : rejected("NotCommitted", failure.what);
   }
 
   /** Only warns, since one stolen device could otherwise prevent every recovery by pretending to leave. */
@@ -189,7 +227,7 @@ export class KitRecovery {
     return this.#visit(async (view) => {
       await this.#finishIfCommitted(view);
       if (this.isOver()) return undefined;
-      if (this.#state === "withdrawing") return WITHDRAWN;
+      if (this.#withdrawal.signal.aborted) return WITHDRAWN;
       const base = beforeAdmission(ledger)?.constitution;
       if (attempt === undefined || base?.hash !== view.ledger.state.constitution.hash)
         return CHANGED;
@@ -257,7 +295,7 @@ export class KitRecovery {
     const open = this.#open;
     open.requireOpen();
     eraseSeed(open.storage.store);
-    this.#state = "over";
+    this.#state = { name: "over" };
     open.reconciler.retry();
     open.notify();
   }
@@ -266,9 +304,8 @@ export class KitRecovery {
     { reason = "Failed", what }: Failure,
     todo: string = "Close this device, and call recoverAccount again with the same folder and name",
   ): void {
-    const wasWithdrawn = this.#state === "withdrawing";
     this.#end();
-    if (wasWithdrawn) return;
+    if (this.#withdrawal.signal.aborted) return;
     this.#open.options.onError(
       this.#open.aborted(reason, `the recovery has failed: ${what}`, todo),
     );
