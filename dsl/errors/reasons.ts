@@ -53,6 +53,10 @@ export const REASONS = [
   "UnknownKit",
   "OtherAccount",
   "Revoked",
+  "WrongWordCount",
+  "NameTaken",
+  "UnknownDevice",
+  "WrongToken",
 ] as const;
 
 /** The reason with this name, if this release knows it. */

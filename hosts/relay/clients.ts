@@ -86,7 +86,8 @@ export class Clients {
     const valid = await authenticate(database, [hash]).catch(report);
     if (valid === undefined || this.isStopping) return refuse(503);
     const account = valid.get(hash);
-    if (account === undefined) return refuse(401);
+    if (account === undefined)
+      return request.headers.origin === undefined ? refuse(401) : this.#refusePage(request, head);
     if (account !== DEFAULT_ACCOUNT && (this.#connections.get(hash)?.size ?? 0) >= maxConnections)
       return refuse(429);
     this.#server.handleUpgrade(request, stream, head, (socket) =>
@@ -123,6 +124,15 @@ export class Clients {
     await this.#options.logs.drain();
     for (const connection of this.#all()) connection.close(CLOSE.stopping, "the relay is stopping");
     await new Promise((resolve) => this.#server.close(resolve));
+  }
+
+  /** A browser hides the status of a refused upgrade, but shows the code with which a socket is closed. */
+  #refusePage(request: IncomingMessage, head: Buffer): void {
+    this.#options.metrics.refused.inc({ status: 401 });
+    this.#server.handleUpgrade(request, request.socket, head, (socket) => {
+      socket.on("error", ignore);
+      socket.close(CLOSE.revoked, "its token is wrong or revoked");
+    });
   }
 
   *#all(): Iterable<Connection> {

@@ -101,7 +101,7 @@ export type Outcome = Extract<ServerFrame, { type: "result" }>["outcome"];
 
 /**
  * The WebSocket close codes for a relay that stops or drops the connection (`stopping`), a
- * malformed frame (`invalid`), a revoked token (`revoked`), and too many open channels
+ * malformed frame (`invalid`), a wrong or revoked token (`revoked`), and too many open channels
  * (`subscriptions`).
  */
 export const CLOSE = { stopping: 1001, invalid: 1002, revoked: 4001, subscriptions: 4002 } as const;

@@ -18,6 +18,7 @@ import type {
   GroupKey,
   Member,
 } from "./constitution.ts";
+import { quotedInput } from "../../dsl/errors/quoted-input.ts";
 
 /**
  * Applies a change to a constitution, and returns the successor.
@@ -50,7 +51,9 @@ export function amendConstitution(
   const known = new Set([...before.members, ...before.former].map(({ id }) => id));
   const unknown = remove.find((id) => !known.has(id));
   const fault =
-    unknown === undefined ? undefined : `'${unknown}' cannot be removed because it is not a member`;
+    unknown === undefined
+      ? undefined
+      : `${quotedInput(unknown, { mark: "'" })} cannot be removed because it is not a member`;
   return checkedConstitution(document, fault ?? successionFault(before, document));
 }
 

@@ -8,7 +8,7 @@ import { isBytes } from "../../dsl/support/built-ins.ts";
 import { DEVICE_ID, EVENT_HASH, MAX_COUNT } from "../event/envelope.ts";
 import type { ConstitutionDocument } from "./constitution.ts";
 
-const MAX_MEMBERS = 64;
+export const MAX_MEMBERS = 64;
 export const MAX_FORMER = 1024;
 /**
  * The maximum number of last events recorded for a removed member. An honest device has one, or

@@ -1,5 +1,6 @@
 /** Builds a new session, whose id hashes all that defines it, such as its protocol, params, participants and nonce. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { quotedInput } from "../../dsl/errors/quoted-input.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { AccountRoster } from "../account/authority.ts";
@@ -108,7 +109,7 @@ function checkParticipants(
           ? "a device is listed twice"
           : unknown === undefined
             ? undefined
-            : `the account has no device '${unknown}'`;
+            : `the account has no device ${quotedInput(unknown, { mark: "'" })}`;
     if (problem === undefined) continue;
     throw new ProtocolError({
       code: "InvalidInput",

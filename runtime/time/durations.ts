@@ -5,6 +5,7 @@
 import { secondsOf } from "../../dsl/model/duration.ts";
 import type { Duration } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { quotedInput } from "../../dsl/errors/quoted-input.ts";
 import { nowOf } from "./time-source.ts";
 import type { TimeSource } from "./time-source.ts";
 
@@ -42,7 +43,7 @@ export function epochsOf(
   const numbers = typeof value === "string" ? "" : `. A number counts epochs of ${epochMs} ms`;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `${option} cannot be ${typeof value === "number" ? value : JSON.stringify(String(value))}`,
+    what: `${option} cannot be ${quotedInput(value)}`,
     todo: `Pass a duration from ${durationText(shortest)} to ${durationText(longest)}, as a whole number with s, m, h or d${numbers}`,
   });
 }

@@ -39,8 +39,12 @@ it("a token, URL or code in place of a name is not repeated", async () => {
   const { url, credentials } = await relayWith();
   const [token, home] = [new URL(url).pathname.slice(1), { folder: temporaryFolder() }];
   await expect(credentials.revoke(token)).rejects.toThrow(/^no credential has that name, which/);
-  await expect(createAccount(home, url)).rejects.toThrow(/^the name is not a valid device name/);
-  await expect(joinAccount(home, `aura:${token}`, "phone")).rejects.toThrow(/^the name is not/);
+  await expect(createAccount(home, url)).rejects.toThrow(
+    /^<\d+ characters> is not a valid device name/,
+  );
+  await expect(joinAccount(home, `aura:${token}`, "phone")).rejects.toThrow(
+    /^<\d+ characters> is not/,
+  );
   await expect(createAccount(home, "Ada")).rejects.toThrow(/^"Ada" is not a valid device name/);
 });
 

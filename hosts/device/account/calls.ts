@@ -17,6 +17,7 @@ import type { Standing } from "./standing.ts";
 import { MAX_SECONDS, deadlineOf } from "../../../runtime/time/durations.ts";
 import type { Duration } from "../../../dsl/model/duration.ts";
 import { isDate } from "../../../dsl/support/built-ins.ts";
+import { requireNames } from "./sharing.ts";
 
 /** Options of a call that can be cancelled. @tier everyday */
 export interface CallOptions {
@@ -251,7 +252,10 @@ export function devicesIn(choice: DeviceChoice): readonly string[] | undefined {
   const devices = choice.devices ?? undefined;
   // Ignoring this name would ask devices that the caller has left out.
   const isMisnamed = "present" in choice;
-  if (!isMisnamed && isDeviceList(devices ?? [])) return devices;
+  if (!isMisnamed && isDeviceList(devices ?? [])) {
+    requireNames("devices", devices ?? []);
+    return devices;
+  }
   throw new ProtocolError({
     code: "InvalidInput",
     what: isMisnamed ? "present is not an option" : "devices is not a list",

@@ -5,6 +5,7 @@
  * Resharing keeps the key and makes a new package, which the constitution then lists by its hash.
  */
 import { ProtocolError } from "../../../dsl/index.ts";
+import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
 import { groupKeyOf } from "../../../protocols/shared-key.ts";
 import { packageHash } from "../../../runtime/crypto/key-package.ts";
 import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../../protocols/index.ts";
@@ -144,7 +145,10 @@ export class AccountKeys {
     const names = this.#currentKeys.map((one) => one.keyset).join(", ");
     const has = names === "" ? "no keys yet" : `these keys: ${names}`;
     const todo = "Generate it with makeKey, or wait for this device to sync";
-    throw this.stateError(`the account has no ${keyset} key; it has ${has}`, todo);
+    throw this.stateError(
+      `the account has no ${quotedInput(keyset, { mark: "" })} key; it has ${has}`,
+      todo,
+    );
   }
 
   /**

@@ -2,9 +2,14 @@
  * Compares, adjusts and validates sharings. A sharing is a key's list of holders and its threshold.
  */
 import { ProtocolError } from "../../../dsl/index.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
+import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
 import type { Constitution, Ledger, Member } from "../../../runtime/index.ts";
 import type { Sharing } from "./options.ts";
 import { isRecoveryKit } from "../../../runtime/account/kit.ts";
+import { MAX_MEMBERS } from "../../../runtime/account/constitution-schema.ts";
+
+const MAX_NAME_LENGTH = 32;
 
 /** Copies only `members` and `threshold` out of a larger object, such as a key's public package. */
 export function sharingOf({ members, threshold }: Sharing): Sharing {
@@ -72,14 +77,15 @@ export function requireSharing(
   const eligible = idsOf(liveMembers(ledger).filter((member) => member.kind === kind));
   const stranger = members.find((id) => !eligible.includes(id));
   const choose = `Choose among the account's ${kind}s (${eligible.join(", ") || "none yet"}), or invite one first`;
-  if (stranger !== undefined) throw invalid(`the account has no ${kind} '${stranger}'`, choose);
+  if (stranger !== undefined)
+    throw invalid(`the account has no ${kind} ${quotedInput(stranger, { mark: "'" })}`, choose);
   if (members.length === 0) throw invalid("the list of members is empty", choose);
   if (new Set(members).size < members.length)
     throw invalid("a member is listed twice", "List each member once");
   const size = members.length;
   if (Number.isInteger(threshold) && threshold >= Math.min(2, size) && threshold <= size) return;
   throw invalid(
-    `a key cannot be shared for ${threshold} of ${size} members`,
+    `a key cannot be shared for ${quotedInput(threshold)} of ${size} members`,
     size > 2
       ? `Choose a threshold from 2 to ${size}`
       : `Choose threshold ${size}, or other members`,
@@ -96,8 +102,25 @@ export function requireMembers(sharing: Partial<Sharing> | undefined): void {
       "the key's members are not given as a list",
       'Pass { members: ["laptop", "phone"], threshold: 2 }',
     );
+  requireNames("members", sharing.members);
 }
 
-function invalid(what: string, todo: string): ProtocolError {
-  return new ProtocolError({ code: "InvalidInput", what, todo });
+/**
+ * Bounds a list of device ids or key names, before it is searched or shown in an error.
+ * @throws ProtocolError `InvalidInput` if no account could have so many, or such a name
+ */
+export function requireNames(
+  option: string,
+  names: readonly unknown[],
+  reason?: ProtocolErrorReason,
+): void {
+  const todo = `List at most ${MAX_MEMBERS} names, each of up to ${MAX_NAME_LENGTH} characters`;
+  if (names.length > MAX_MEMBERS)
+    throw invalid(`${option} has ${names.length} entries`, todo, reason);
+  const at = names.findIndex((name) => typeof name !== "string" || name.length > MAX_NAME_LENGTH);
+  if (at >= 0) throw invalid(`entry ${at + 1} of ${option} is not a name`, todo, reason);
+}
+
+function invalid(what: string, todo: string, reason?: ProtocolErrorReason): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", reason, what, todo });
 }

@@ -10,7 +10,7 @@ import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
-import { bytesOfCode, codesIn, readWords } from "../transport/pasted.ts";
+import { bytesOfCode, codesIn, readWords, searchable } from "../transport/pasted.ts";
 import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 
 /** A device of another account, identified by its card. @tier everyday */
@@ -113,7 +113,7 @@ export function parseCard(text: string): Card {
 export function findCard(message: string): Card {
   const leading = leadingCard(message);
   if (leading !== undefined) return leading;
-  const codes = codesIn(message, CARD_PREFIX);
+  const codes = codesIn(searchable(message), CARD_PREFIX);
   // Tell cards apart by their first characters, which belong to the signature. An altered card
   // counts too, since it may be the intended one.
   if (new Set(codes.map((words) => words.join("").slice(0, 16))).size > 1)
@@ -127,7 +127,7 @@ export function findCard(message: string): Card {
  * if there is no valid one.
  */
 function leadingCard(pasted: string): Card | undefined {
-  const text = typeof pasted === "string" ? pasted.replaceAll(/[\s\p{Cf}"'`<>“”]/gu, "") : "";
+  const text = searchable(pasted).replaceAll(/[\s\p{Cf}"'`<>“”]/gu, "");
   return decodeCard(/^aura-card:([\w-]{1,4000})/.exec(text)?.[1] ?? "");
 }
 

@@ -1,5 +1,6 @@
 /** Sets up a device's folder, by creating an account or joining one. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { AccountRoster, Device, TimeSource } from "../../../runtime/index.ts";
@@ -277,9 +278,7 @@ function requireName(id: string): void {
   if (typeof id === "string" && DEVICE_ID.test(id)) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    // Quote only a short name, since a longer one may be a token, a URL or an invitation code
-    // passed by mistake.
-    what: `${/^.{0,31}$/s.test(id) ? JSON.stringify(id) : "the name"} is not a valid device name`,
+    what: `${quotedInput(id)} is not a valid device name`,
     todo: "Use up to 32 lower-case letters, digits and hyphens, and no hyphen first: adas-phone",
   });
 }

@@ -92,12 +92,15 @@ async function runAttempt(
       new KeyStore({ folder, random }, files).changeKey(passphrase ?? null, stretched);
     await work({ store: new KeyStore(options, files), succeed });
   } catch (error) {
-    const isDeclined = error instanceof ProtocolError && error.reason === "Declined";
-    if (!isDeclined || !onDisk(() => hasUnreadableAttempt(files, options))) throw error;
-    const { what, todo } = error;
+    const isRefused =
+      error instanceof ProtocolError &&
+      error.code === "NotAdmitted" &&
+      (error.reason === "Declined" || error.reason === "NameTaken");
+    if (!isRefused || !onDisk(() => hasUnreadableAttempt(files, options))) throw error;
+    const { reason, what, todo } = error;
     throw new ProtocolError({
       code: "NotAdmitted",
-      reason: "Declined",
+      reason,
       what,
       todo: `${todo}. If the account has admitted an earlier attempt in this folder, join with that attempt's name and passphrase`,
       cause: error,

@@ -1,5 +1,6 @@
 /** Sets up a new device's folder from a recovery kit's words. `recovery.ts` does the rest. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { recoveringRoster } from "../../../protocols/recovery/account.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { publicSide } from "../../../runtime/index.ts";
@@ -9,7 +10,7 @@ import { voterIds } from "../account/calls.ts";
 import { kitSecrets } from "../account/kits/secrets.ts";
 import { seedOf } from "../account/kits/words.ts";
 import { switchNotes, switchesNotYetAt } from "../account/recovery-set/relay-switches.ts";
-import { idsOf } from "../account/sharing.ts";
+import { idsOf, requireNames } from "../account/sharing.ts";
 import { connectClient } from "../network/connect.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { joinWith } from "../folder/create.ts";
@@ -53,6 +54,7 @@ export async function recoverAccount(
   const url = readAddress(relay, home);
   if (!Array.isArray(lost ?? []))
     throw invalid("lost is not a list", 'Pass lost: ["phone"], or leave it out if all are lost');
+  requireNames("lost", lost ?? [], "UnknownDevice");
   if (home.relayAdapter !== undefined) throw noLogsError();
   const connect: VisitOptions["connect"] = (at, onError) =>
     connectClient(at, { connect: platformOf(home).connect, onError });
@@ -79,6 +81,7 @@ async function admit({ ledger }: KitView, device: Device): Promise<AccountRoster
     throw invalid(
       `the account has had a member named ${device.id}`,
       "Choose a name that it has never used, even if the device is the same",
+      "NameTaken",
     );
   const roster = recoveringRoster(ledger, [publicSide(device)]);
   await memberAgain(device, height + 2);
@@ -95,6 +98,7 @@ function lostMembers({ id: kit, ledger }: KitView, lost?: readonly string[]): re
   throw invalid(
     `entry ${at + 1} of lost is not a device of the account`,
     `Name the lost ones among ${voters.join(", ")}`,
+    "UnknownDevice",
   );
 }
 
@@ -131,6 +135,6 @@ async function requireCurrentRelay({ ledger, readMailbox }: KitView): Promise<vo
   });
 }
 
-function invalid(what: string, todo: string): ProtocolError {
-  return new ProtocolError({ code: "InvalidInput", what, todo });
+function invalid(what: string, todo: string, reason?: ProtocolErrorReason): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", reason, what, todo });
 }

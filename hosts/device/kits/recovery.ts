@@ -32,6 +32,7 @@ import { isIssued, issuedKits } from "../account/kit-records/notes.ts";
 import { switchesNotYetAt } from "../account/recovery-set/relay-switches.ts";
 import { ON_MEMBERS } from "../account/reconcile.ts";
 import { hasReadRelay, until, untilRead } from "../context/waits.ts";
+import { isConnectionError } from "../transport/relay-errors.ts";
 
 /** Epochs before the second attempt to read the relay. The pause then grows. */
 const RETRY = { first: 4, max: 600 };
@@ -349,7 +350,7 @@ export class KitRecovery {
           if (!(error instanceof ProtocolError)) throw error;
           // A revocation with `missing` devices is unproven, so a thief may have deleted the account.
           const isLost = error.reason === "UnknownKit" || error.missing.length > 0;
-          if (error.reason !== "Disconnected" && !(isLost && this.hasBegun)) throw error;
+          if (!isConnectionError(error) && !(isLost && this.hasBegun)) throw error;
           obstacle = error.message;
         }
         const wasConnected = open.relay?.isConnected();

@@ -9,6 +9,7 @@ import { eventsIn } from "../account/kits/succession.ts";
 import { readBatch } from "../network/channel/event-batch.ts";
 import { throwIfCancelled } from "../folder/folder-mutex.ts";
 import { PermanentLog } from "./permanent-log.ts";
+import { isConnectionError } from "../transport/relay-errors.ts";
 
 export interface VisitOptions {
   readonly connect: (url: string, onError: (error: unknown) => void) => Promise<NegotiatedClient>;
@@ -104,11 +105,11 @@ export class RelayVisit {
   /** Replaces the advice of a failed connection, which is meant for a device. */
   #error(): unknown {
     const failure = this.#failure;
-    const isUnreachable = failure instanceof ProtocolError && failure.reason === "Disconnected";
+    const isUnreachable = failure instanceof ProtocolError && isConnectionError(failure);
     if (failure !== undefined && !isUnreachable) return failure;
     return new ProtocolError({
       code: "InvalidState",
-      reason: "Disconnected",
+      reason: isUnreachable ? failure.reason : "Disconnected",
       what: isUnreachable ? failure.what : `the relay at ${new URL(this.url).host} does not answer`,
       todo: "Check the connection, and that the URL is complete, including the token. If the account has moved, pass the new URL",
     });

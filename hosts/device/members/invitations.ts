@@ -6,6 +6,7 @@
  */
 import type { Duration } from "../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import { recoveringRoster } from "../../../protocols/recovery/account.ts";
 import type { Member } from "../../../runtime/index.ts";
@@ -32,6 +33,7 @@ import {
   readyAfterReading,
   untilRead,
 } from "../context/waits.ts";
+import { requireNames } from "../account/sharing.ts";
 
 /** Options of `Home.invite` and `Home.recover`. @tier everyday */
 export interface InviteOptions {
@@ -108,12 +110,15 @@ export class DeviceInvitations {
   ): Promise<DeviceRecovery> {
     const open = this.#open;
     const { ledger } = open;
-    if (!Array.isArray(lost ?? []) || lost?.includes(open.device.id) === true)
+    if (!Array.isArray(lost ?? []))
       throw open.error(
         "InvalidInput",
         "recover takes a list of the owner's lost devices",
         'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
       );
+    requireNames("lost", lost ?? [], "UnknownDevice");
+    if (lost?.includes(open.device.id) === true)
+      throw this.#wrongLostError(`${open.device.id} is this guardian, and not a lost device`);
     await (await readyAfterReading(open, options.signal)).sponsor.requireSponsoring();
     if (open.options.policy?.recovery?.isWanted === undefined)
       throw open.error(
@@ -122,13 +127,11 @@ export class DeviceInvitations {
         "Open it with policy.recovery: { cooldown, isWanted }",
       );
     this.#requireNoMissedChange(lost);
-    const { members, former, voters } = ledger.state.constitution;
+    const { members, former } = ledger.state.constitution;
     const unknown = lost?.find((id) => [...members, ...former].every((member) => member.id !== id));
     if (unknown !== undefined)
-      throw open.error(
-        "InvalidInput",
-        `the account has no device '${unknown}'`,
-        `Name the lost ones among ${voters.map(({ id }) => id).join(", ")}`,
+      throw this.#wrongLostError(
+        `the account has no device ${quotedInput(unknown, { mark: "'" })}`,
       );
     await open.account.sponsor.requireCurrent(lost, options.signal);
     /** The new device's voting key by its id, filled in when the device joins. */
@@ -175,6 +178,12 @@ export class DeviceInvitations {
     const all = [...this.#invitations];
     this.#invitations.clear();
     await Promise.all(all.map(({ withdraw }) => withdraw()));
+  }
+
+  #wrongLostError(what: string): ProtocolError {
+    const todo = `Name the lost ones among ${voterIds(this.#open).join(", ")}`;
+    const where = { device: this.#open.device.id };
+    return new ProtocolError({ code: "InvalidInput", reason: "UnknownDevice", what, todo, where });
   }
 
   /**

@@ -32,6 +32,8 @@ import { DAY } from "../folder/options.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
 import { ON_MEMBERS } from "../account/reconcile.ts";
 import { awaitRelease, ready, until } from "../context/waits.ts";
+import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 
 /** A report that a device is lost, whose removal this device has not adopted yet. */
 export interface LossStatus {
@@ -144,11 +146,13 @@ export class Losses {
       const others = state.constitution.members
         .map((one) => one.id)
         .filter((one) => one !== open.device.id);
-      throw open.error(
-        "InvalidInput",
-        `${JSON.stringify(id)} is not another member of the account`,
-        `Name one of the other members: ${others.join(", ") || "there are none"}`,
-      );
+      throw new ProtocolError({
+        code: "InvalidInput",
+        reason: "UnknownDevice",
+        what: `${quotedInput(id)} is not another member of the account`,
+        todo: `Name one of the other members: ${others.join(", ") || "there are none"}`,
+        where: { device: open.device.id },
+      });
     }
     if (abandonKeys !== true && open.standing().membership === "voter")
       await this.#requireSpareShares(id);

@@ -4,7 +4,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
 import { fits, record, text } from "../../../runtime/schema.ts";
-import { WRAPPING, bytesOfCode, codesIn, readWords } from "../transport/pasted.ts";
+import { WRAPPING, bytesOfCode, codesIn, readWords, searchable } from "../transport/pasted.ts";
 import { MAX_URL_LENGTH, encodedKeyField, fromEncoded, toEncoded } from "../transport/place.ts";
 import type { Encoded, RelayPlace } from "../transport/place.ts";
 
@@ -29,7 +29,7 @@ const CODE_PREFIX = "omN1cm";
  * @throws ProtocolError `InvalidInput` unless there is exactly one complete code
  */
 export function readInvitationCode(pasted: string): RelayPlace {
-  const given = typeof pasted === "string" ? pasted : "";
+  const given = searchable(pasted);
   const wholeText = decodeInvitation(
     given
       .replace(/^.*\bdevice\s+join\s+(?:<[^>]*>|\S+)/s, "")

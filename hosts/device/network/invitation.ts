@@ -223,8 +223,8 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
 }
 
 /**
- * Throws if the new device's name or key conflicts with a current or former member. Only an error's
- * `what` reaches the joining device, so that includes the remedy.
+ * Throws if the new device's name or key conflicts with a current or former member. An error's
+ * `todo` does not reach the joining device, so `what` includes the remedy.
  */
 function requireFreeName(
   { id, signingKey }: JoinerKeys,
@@ -233,19 +233,19 @@ function requireFreeName(
   const hasKey = (one: { readonly signingKey: Uint8Array }): boolean =>
     equalBytes(one.signingKey, signingKey);
   const own = members.find(hasKey)?.id;
-  const fail = (what: string): never => {
-    throw new ProtocolError({ code: "NotAdmitted", what, todo: "The code is still valid" });
+  const fail = (what: string, reason?: "NameTaken"): never => {
+    throw new ProtocolError({ code: "NotAdmitted", reason, what, todo: "The code is still valid" });
   };
   if (isRecoveryKit({ id, signingKey, kind: "guardian" }))
-    fail("its name is that of a recovery kit; choose another name");
+    fail("its name is that of a recovery kit; choose another name", "NameTaken");
   if (former.some(hasKey))
     fail("its keys belong to a removed device; use an empty folder and a new name");
   if (own !== undefined && own !== id)
     fail(`it was already admitted as ${own}; join under that name`);
   if (former.some((one) => one.id === id))
-    fail(`the name ${id} belonged to a removed member; choose another name`);
+    fail(`the name ${id} belonged to a removed member; choose another name`, "NameTaken");
   if (own === undefined && members.some((one) => one.id === id))
-    fail(`the name ${id} is taken; choose another name`);
+    fail(`the name ${id} is taken; choose another name`, "NameTaken");
 }
 
 /**
@@ -295,8 +295,8 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
   const { card, secret, signature } = parseMessage(await open(oneTimeSecret, sealed), request);
   if (!signatures.verify(card.signingKey, signedBytes(key, { card, secret }), signature))
     throw refusedError(`${card.id} sent an invalid signature for its keys`);
-  const sendMessage = (message: Answer, dataKeys?: Uint8Array): void => {
-    const before = dataKeys ? [dataKeysCipher(secret, device).seal(dataKeys)] : [];
+  const sendMessage = (message: Answer, extra?: Extra, content?: Uint8Array): void => {
+    const before = extra && content ? [extraCipher(extra, secret, device).seal(content)] : [];
     const answered = new RelayChannel(secret, device.random).seal(encode(message));
     const send = (): void => [...before, answered].forEach((one) => channel.send(one));
     send();
@@ -310,22 +310,30 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
     requireCapacity(roster());
     await take(card, gone);
   } catch (error) {
-    sendMessage({
-      refusal: error instanceof ProtocolError ? error.what : "the inviting device had an error",
-    });
+    const known = error instanceof ProtocolError ? error : undefined;
+    const refusal = known?.what ?? "the inviting device had an error";
+    sendMessage(
+      { refusal },
+      "name taken",
+      known?.reason === "NameTaken" ? new Uint8Array(1) : undefined,
+    );
     throw error;
   }
   const dataKeys = await receiving.dataKeysFor(card.id);
   const { url: _, ...channelSecret } = toEncoded(relay.place());
-  sendMessage({ joined: { roster: encodeRoster(roster()), ...channelSecret } }, dataKeys);
+  sendMessage(
+    { joined: { roster: encodeRoster(roster()), ...channelSecret } },
+    "data keys",
+    dataKeys,
+  );
   return card.id;
 }
 
-/**
- * Returns the cipher for the data keys, which travel in a separate message.
- */
-function dataKeysCipher(secret: Uint8Array, { random }: Device): RelayChannel {
-  return new RelayChannel(labelled(`${INFO} data keys`, secret), random);
+/** A message before the answer. A joining device skips one that it does not know, but refuses an answer with an unknown field. */
+type Extra = "data keys" | "name taken";
+
+function extraCipher(extra: Extra, secret: Uint8Array, { random }: Device): RelayChannel {
+  return new RelayChannel(labelled(`${INFO} ${extra}`, secret), random);
 }
 
 /**
@@ -469,14 +477,16 @@ async function requestAdmission(
   const relayChannel = new RelayChannel(asked.secret, random);
   let opened: Uint8Array | undefined;
   let dataKeys: Uint8Array | undefined;
+  let isNameTaken = false;
   // Skip messages that are not the answer, such as a repetition of the inviter's first message.
   while (opened === undefined) {
     const message = await sendUntilAnswered(sealed, end);
-    dataKeys ??= dataKeysCipher(asked.secret, device).open(message);
+    dataKeys ??= extraCipher("data keys", asked.secret, device).open(message);
+    isNameTaken ||= extraCipher("name taken", asked.secret, device).open(message) !== undefined;
     opened = relayChannel.open(message);
   }
   const { joined, refusal = "it gave no reason" } = parseMessage(opened, answer);
-  if (joined === undefined) throw refusedError(refusal);
+  if (joined === undefined) throw refusedError(refusal, isNameTaken ? "NameTaken" : "Declined");
   return { ...fromEncoded(joined), dataKeys };
 }
 
@@ -556,10 +566,10 @@ function alreadyUsedError(): ProtocolError {
   });
 }
 
-function refusedError(why: string): ProtocolError {
+function refusedError(why: string, reason: "Declined" | "NameTaken" = "Declined"): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
-    reason: "Declined",
+    reason,
     what: `the account did not admit this device: ${peerText(why)}`,
     todo: "Try again, with a new invitation if this one has ended",
   });

@@ -16,7 +16,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Assembler } from "../../wire/pieces.ts";
 import { ReconnectingSocket } from "../../wire/reconnecting-socket.ts";
 import type { ConnectionLoss } from "../../wire/reconnecting-socket.ts";
-import { relayOutdated, relayUnreachable } from "./relay-errors.ts";
+import { relayOutdated, relayRefusesToken, relayUnreachable } from "./relay-errors.ts";
 import {
   CLOSE,
   LOG_VERSION,
@@ -286,7 +286,9 @@ export class LogSocket {
     // Report at once if the relay has closed the connection over a revoked token or too many
     // subscriptions.
     if (isRefused) this.#reportAt ??= 0;
-    this.#fail(relayUnreachable(this.#options.url, isRefused ? closed.reason : cause));
+    const { url } = this.#options;
+    if (closed?.code === CLOSE.revoked) this.#fail(relayRefusesToken(url));
+    else this.#fail(relayUnreachable(url, isRefused ? closed.reason : cause));
   }
 
   /** Marks the connection as down, and reports the error if the outage is due to be reported. */

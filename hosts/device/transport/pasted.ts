@@ -11,6 +11,14 @@ export const WRAPPING = /\\?[^\S\r\n]*[\r\n][\s>]*|\p{Cf}/gu;
 /** Matches text in quotes or brackets, perhaps followed by punctuation, and captures the inside. */
 const QUOTED = /^[\p{QMark}`<(]+\s*(.*?)\s*[\p{QMark}`>)]+[.,;]?$/u;
 
+/** Far more than a message with a code or a card has. */
+const MAX_PASTED = 1 << 20;
+
+/** Returns the input, or an empty text if it is none or too long to search. */
+export function searchable(pasted: unknown): string {
+  return typeof pasted === "string" && pasted.length <= MAX_PASTED ? pasted : "";
+}
+
 /**
  * Cleans up and validates a pasted relay URL. An address for a `relayAdapter` belongs to the
  * application and is returned unchanged.
@@ -18,7 +26,7 @@ const QUOTED = /^[\p{QMark}`<(]+\s*(.*?)\s*[\p{QMark}`>)]+[.,;]?$/u;
  */
 export function readAddress(pasted: string, access: RelayAccess): string {
   if (typeof pasted !== "string") throw invalidAddress();
-  if (access.relayAdapter !== undefined) {
+  if (access.relayAdapter !== undefined || pasted.length > MAX_PASTED) {
     requireAddress(pasted, access);
     return pasted;
   }
@@ -43,10 +51,10 @@ export function readAddress(pasted: string, access: RelayAccess): string {
  * the end of the code, so each code is returned as its words, without the prefix. A match counts as
  * a code only if a run of 16 characters without a space follows soon.
  */
-export function codesIn(message: unknown, prefix: string): readonly (readonly string[])[] {
+export function codesIn(message: string, prefix: string): readonly (readonly string[])[] {
   // Turn into spaces the reply marks, Markdown escapes, quoted-printable soft line breaks, and
   // escapes of HTML, JSON and links.
-  const spaced = String(message)
+  const spaced = message
     .replaceAll(/%3A/gi, ":")
     .replaceAll(/<\/?(?:w?br|div|p) ?\/?>|&\w+;|\\[nrt]|%[02][\dAD]/gi, " ")
     .replaceAll(/[\s\p{Cf}>|│\\=]+/gu, " ");

@@ -7,7 +7,6 @@ import { peerText } from "../../../runtime/event/peer-text.ts";
  * that answers without TLS.
  */
 const CAUSES: Readonly<Record<string, string>> = {
-  401: "its token is wrong or revoked",
   429: "the account has too many connections",
   503: "it is stopping or its database is unavailable",
   "wrong version": "it has no TLS: use ws://",
@@ -18,12 +17,29 @@ const CAUSES: Readonly<Record<string, string>> = {
  * @param cause the socket's error message; browsers give none
  */
 export function relayUnreachable(url: string, cause: string = ""): ProtocolError {
-  const reason =
-    CAUSES[/(?<=server response: )\d+|wrong version/.exec(cause)?.[0] ?? ""] ?? peerText(cause);
+  const status = /(?<=server response: )\d+|wrong version/.exec(cause)?.[0] ?? "";
+  if (status === "401") return relayRefusesToken(url);
+  return connectionError("Disconnected", url, CAUSES[status] ?? peerText(cause));
+}
+
+export function relayRefusesToken(url: string): ProtocolError {
+  return connectionError("WrongToken", url, "its token is wrong or revoked");
+}
+
+/** Returns true for the error of a connection that could not be opened, or has ended. */
+export function isConnectionError({ reason }: ProtocolError): boolean {
+  return reason === "Disconnected" || reason === "WrongToken";
+}
+
+function connectionError(
+  reason: "Disconnected" | "WrongToken",
+  url: string,
+  why: string,
+): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
-    reason: "Disconnected",
-    what: `cannot connect to the relay at ${new URL(url).host}${reason && ` (${reason})`}`,
+    reason,
+    what: `cannot connect to the relay at ${new URL(url).host}${why && ` (${why})`}`,
     todo: "Check that it is running, and that its URL is complete, including the token. If the URL has changed, pass `relay` to Home.open (aura device open --relay), or join with a new code",
   });
 }

@@ -1,5 +1,6 @@
 /** Validates the arguments that a session is started with. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
 import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
@@ -52,7 +53,9 @@ export function requireRoles(
     }
   }
   const unknown = Object.keys(participants).find((role) => !Object.hasOwn(roles, role));
-  if (unknown !== undefined) throw refused(`the protocol has no role '${unknown}'`, unknown);
+  if (unknown === undefined) return;
+  const role = quotedInput(unknown, { mark: "", max: 64 });
+  throw refused(`the protocol has no role '${role}'`, role);
 }
 
 /**
@@ -97,7 +100,7 @@ export function requirePace(protocol: { readonly name: string }, pace = 1): void
   if (Number.isSafeInteger(pace) && pace >= 1 && pace <= MAX_PACE) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `pace is ${pace}`,
+    what: `pace is ${quotedInput(pace)}`,
     todo: `Give a whole number from 1 to ${MAX_PACE}: it multiplies every wait and deadline`,
     where: { protocol: protocol.name },
   });

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { WebSocket } from "ws";
-import { encodeFrame } from "../../../hosts/wire/log-frames.ts";
+import { CLOSE, encodeFrame } from "../../../hosts/wire/log-frames.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import {
   bytesOf,
@@ -135,6 +135,15 @@ it("keeps the default token revoked after a restart, and stores no issued token"
   const stored = readFileSync(`${folder}/relay.db`, "latin1");
   expect([stored.includes("ada"), stored.includes(token)]).toEqual([true, false]);
   expect(new URL((await relayWith({ folder })).url).pathname).toBe("/");
+});
+
+it("tells a page of a wrong token by a close code, and serves it nothing", async () => {
+  const { url } = await relayWith();
+  const socket = new WebSocket(`${url}0`, { origin: "https://notes.example" });
+  const messages: unknown[] = [];
+  socket.on("message", (message) => messages.push(message));
+  const [code] = await once(socket, "close");
+  expect([code, messages]).toEqual([CLOSE.revoked, []]);
 });
 
 it("refuses a retention without a unit, and takes the one that it advises", async () => {

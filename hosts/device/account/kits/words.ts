@@ -34,7 +34,11 @@ export function seedOf(typed: string | readonly string[]): Uint8Array {
       "UnknownWord",
     );
   if (entries.length !== WORDS)
-    throw invalid(`a recovery kit has ${WORDS} words, not ${entries.length}`, "Enter all of them");
+    throw invalid(
+      `a recovery kit has ${WORDS} words, not ${entries.length}`,
+      "Enter all of them",
+      "WrongWordCount",
+    );
   const mnemonic = words.join(" ");
   if (validateMnemonic(mnemonic, wordlist)) return mnemonicToEntropy(mnemonic, wordlist);
   throw invalid(
@@ -47,12 +51,19 @@ export function seedOf(typed: string | readonly string[]): Uint8Array {
 /** Splits the input into words. If they are numbered from 1 without a gap, as in columns, it sorts them. */
 function entriesOf(typed: unknown): readonly string[] {
   const items: readonly unknown[] = Array.isArray(typed) ? typed : [typed];
-  if (items.some((item) => typeof item !== "string"))
-    throw invalid("the words are neither a text nor a list of texts", "Pass them as `words`");
-  const text = items.join("\n");
-  if (text.length > MAX_CHARACTERS)
-    throw invalid(`the text has over ${MAX_CHARACTERS} characters`, "Enter only the words");
-  const cleaned = text
+  let length = -1;
+  for (const item of items) {
+    if (typeof item !== "string")
+      throw invalid("the words are neither a text nor a list of texts", "Pass them as `words`");
+    if ((length += item.length + 1) > MAX_CHARACTERS)
+      throw invalid(
+        `the text has over ${MAX_CHARACTERS} characters`,
+        "Enter only the words",
+        "WrongWordCount",
+      );
+  }
+  const cleaned = items
+    .join("\n")
     .normalize("NFKC")
     .toLowerCase()
     .replaceAll(/\p{Cf}/gu, "");

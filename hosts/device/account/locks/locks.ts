@@ -1,5 +1,6 @@
 /** Implements `Home.lock`: takes named locks, and votes on other devices' requests for them. */
 import { ProtocolError } from "../../../../dsl/index.ts";
+import { quotedInput } from "../../../../dsl/errors/quoted-input.ts";
 import { byMajority, byQuorum } from "../../../../protocols/ballot/shown-vote.ts";
 import { takeLockProtocol } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
@@ -59,7 +60,7 @@ export class Locks {
 
   async lock(operation: string, options: OwnLockOptions): Promise<OwnLock> {
     const context = this.#context;
-    const call = new Call(context, `the lock "${operation}"`, options);
+    const call = new Call(context, `the lock ${quotedInput(operation, { max: 100 })}`, options);
     const { lease: given = LEASE } = options;
     const lease = epochsOf("lease", given, context.time, { min: MIN_LEASE, max: MAX_LEASE });
     const devices = devicesIn(options);

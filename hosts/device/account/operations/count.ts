@@ -1,6 +1,7 @@
 /** Implements `Home.count`: named counters that never issue the same value twice. */
 import type { Duration } from "../../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
+import { quotedInput } from "../../../../dsl/errors/quoted-input.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { countProtocol } from "../../../../protocols/index.ts";
 import { ShowCount } from "../../../../protocols/counters/events.ts";
@@ -60,7 +61,7 @@ export class Counters {
   }
 
   async count(name: string, options: CountOptions = {}): Promise<CountedValues> {
-    const call = new Call(this.#context, `the counter ${JSON.stringify(name)}`, options);
+    const call = new Call(this.#context, `the counter ${quotedInput(name, { max: 100 })}`, options);
     if (typeof name !== "string") throw call.error("InvalidInput", "has no name", "Pass a string");
     const { size, lifetime } = options;
     const epochs = epochsOf("lifetime", lifetime ?? MAX_LIFETIME, this.#context.time, {

@@ -4,6 +4,7 @@
  * and then executes.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
+import { quotedInput } from "../../../../dsl/errors/quoted-input.ts";
 import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { devicesIn, isDeviceList } from "../calls.ts";
 import { generatesKey } from "../key-change/context.ts";
@@ -24,7 +25,7 @@ import type {
   SlowSharing,
 } from "../options.ts";
 import { requireStanding, whileMember } from "../refusal.ts";
-import { idsOf, requireMembers } from "../sharing.ts";
+import { idsOf, requireMembers, requireNames } from "../sharing.ts";
 import { DeviceDealing, sourceShare } from "./device-dealing.ts";
 import { Entrusting } from "./entrust.ts";
 import { GuardianDealing } from "./guardian-dealing.ts";
@@ -91,6 +92,12 @@ export class KeyChanges {
     // A repeated call succeeds even on the device that it has removed.
     if (idsOf(former).includes(id) && this.#context.standing().membership !== "voter") return;
     const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
+    if (!Number.isInteger(options.threshold ?? 1))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `threshold cannot be ${quotedInput(options.threshold)}`,
+        todo: "Pass the lowest threshold that you accept, as a whole number",
+      });
     const isThresholdChosen = (): boolean => options.threshold !== undefined;
     return this.#propose(
       () => this.#draftRemoval(id, options.threshold),
@@ -105,6 +112,7 @@ export class KeyChanges {
     devices?: readonly string[],
   ): Promise<void> {
     requireMembers(guardians);
+    if (Array.isArray(keysets)) requireNames("keysets", keysets);
     return this.#propose(
       () => this.entrusting.draft([keysets].flat(), guardians),
       guardians,
@@ -172,6 +180,7 @@ export class KeyChanges {
 
   async #draftResharing(keyset: string, wanted: NewSharing): Promise<Draft> {
     const { remove = [], threshold: lowestThreshold } = wanted;
+    requireNames("remove", remove);
     await sourceShare(this.#context, keyset);
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
     const others = await keysToReshareWithout(this.#context, remove, {

@@ -6,6 +6,7 @@
  * afterwards, with which they can recover the account.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
+import { quotedInput } from "../../../../dsl/errors/quoted-input.ts";
 import { KEY_NAME } from "../../../../dsl/model/keys.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { genesisProtocol } from "../../../../protocols/index.ts";
@@ -91,7 +92,7 @@ export class KeyGeneration {
       const todo = "Use up to 32 lower-case letters, digits and hyphens, starting with a letter";
       throw new ProtocolError({
         code: "InvalidInput",
-        what: `${JSON.stringify(keyset)} is not a valid key name`,
+        what: `${quotedInput(keyset)} is not a valid key name`,
         todo,
       });
     }

@@ -15,7 +15,10 @@ it("tells a joining device why its code or name does not work", async () => {
   await expect(join(withdrawn.code)).rejects.toThrow(/was withdrawn/);
 
   const { code, withdraw } = await laptop.invite();
-  await expect(join(code, "laptop")).rejects.toThrow(/the name laptop is taken/);
+  await expect(join(code, "laptop")).rejects.toMatchObject({
+    reason: "NameTaken",
+    what: expect.stringContaining("the name laptop is taken"),
+  });
   await join(code);
   await expect(world.run(world.join("tablet", code), 1)).rejects.toThrow(/already used/);
   await withdraw();

@@ -88,6 +88,8 @@ it.each(["qzxv", "hol3e", "holes", "ho", "höle", "дыра"])(
 it("tells apart several wrong words, a wrong count and a wrong checksum", () => {
   expect(errorOf(WORDS.with(0, "xx").with(23, "yy")).what).toMatch(/^words 1, 24 are/);
   expect(errorOf(WORDS.slice(1)).what).toBe("a recovery kit has 24 words, not 23");
+  for (const typed of [WORDS.slice(1), [...WORDS, ...WORDS], "zoo ".repeat(2000)])
+    expect(errorOf(typed).reason).toBe("WrongWordCount");
   expect(errorOf("").what).toBe("a recovery kit has 24 words, not 0");
   expect(errorOf(WORDS.toReversed()).reason).toBe("WrongChecksum");
 });

@@ -12,6 +12,7 @@ import {
   createAccount,
   joinAccount,
   keptDevice,
+  recoverAccount,
 } from "../../../../hosts/device/index.ts";
 import type { Policy } from "../../../../hosts/device/index.ts";
 import { join } from "../../../../hosts/device/network/invitation.ts";
@@ -31,6 +32,7 @@ import type { Channel } from "../../../../runtime/ledger/sync/channel.ts";
 import { documentOf } from "../../../../runtime/ledger/sync/document.ts";
 import { idleClock } from "../../../idle-clock.ts";
 import { World } from "../world/world.ts";
+import { wordsOf } from "../../../../hosts/device/account/kits/words.ts";
 
 const time = idleClock(100);
 const random = seededEntropy("invitation");
@@ -216,7 +218,11 @@ it("a device with another token is told so, and so is one that it invites", asyn
   const { code } = await desktop.invite();
   const joining = joinAccount({ folder: `${root}/watch` }, "watch", code, time);
   await expect(joining).rejects.toThrow(closed);
-  await expect(joining).rejects.toMatchObject({ code: "InvalidState", reason: "Disconnected" });
+  await expect(joining).rejects.toMatchObject({ code: "InvalidState", reason: "WrongToken" });
+  const words = wordsOf(random(32));
+  await expect(
+    recoverAccount({ folder: `${root}/watch` }, "watch", { relay: `${url}0`, words }, time),
+  ).rejects.toMatchObject({ code: "InvalidState", reason: "WrongToken" });
 });
 
 it("who has no share of the key is told so before anybody joins to recover it", async () => {
