@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { readAccount, openKeyStore } from "../../../../hosts/device/folder/folder.ts";
-import { closeAll } from "../../../../hosts/device/context/storage.ts";
+import { closeAll } from "../../../../hosts/device/context/closers.ts";
 import { Home, createAccount, hasAccount, joinAccount } from "../../../../hosts/device/index.ts";
 import { startRelay } from "../../../../hosts/relay/server.ts";
 import type { RelayServer } from "../../../../hosts/relay/server.ts";
