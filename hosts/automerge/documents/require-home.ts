@@ -9,7 +9,7 @@ import { isObject } from "../../../dsl/support/built-ins.ts";
  * @throws ProtocolError `InvalidInput` for anything but a `Home` of this copy of the package
  */
 export function requireHome(home: Home, caller: string): OpenDevice {
-  const open = isObject(home) ? home[OPEN_DEVICE] : undefined;
+  const open = isObject(home) && OPEN_DEVICE in home ? home[OPEN_DEVICE]() : undefined;
   if (open !== undefined) return open;
   throw new ProtocolError({
     code: "InvalidInput",

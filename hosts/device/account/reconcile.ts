@@ -157,6 +157,7 @@ export class Reconciler {
   add(followUp: FollowUp): void {
     this.#followUps.set(followUp, Infinity);
     followUp.watch?.(() => this.#schedule([followUp]));
+    this.#changes.notify();
     this.#schedule([followUp]);
   }
 
@@ -226,11 +227,11 @@ export class Reconciler {
    * automatically.
    */
   wake(): void {
+    this.#changes.notify();
     this.#schedule(this.#followUps.keys());
   }
 
   #schedule(followUps: Iterable<FollowUp>): void {
-    this.#changes.notify();
     for (const followUp of followUps) this.#stale.add(followUp);
     if (this.#isDraining) return;
     this.#isDraining = true;
@@ -239,11 +240,12 @@ export class Reconciler {
   }
 
   /**
-   * Schedules a reconciliation pass that ignores backoff, because the cause of a failure may be
-   * gone.
+   * Schedules a pass in which the account's work ignores its backoff, because the member that it
+   * lacked may be online now.
    */
   retry(): void {
-    for (const attempts of this.#attempts.values()) attempts.retryAt = 0;
+    for (const attempts of this.#attempts.values())
+      if (this.#ofAccount.includes(attempts.followUp)) attempts.retryAt = 0;
     this.wake();
   }
 

@@ -143,7 +143,7 @@ export async function statusOf(
         ...open.map((attempt) => pendingRecovery(context, attempt)),
       ]
     : [
-        ...reconciler.shown().filter(({ kind }) => kind === "call"),
+        ...reconciler.shown(),
         ...pendingSessions(context),
         ...open
           .map((attempt) => pendingRecovery(context, attempt))

@@ -106,8 +106,8 @@ export class Home {
     return new Home(await openDevice(options));
   }
 
-  /** @internal */
-  get [OPEN_DEVICE](): OpenDevice | undefined {
+  /** A method, since a logger may follow a getter to the keys. @internal */
+  [OPEN_DEVICE](): OpenDevice | undefined {
     return #open in this ? this.#open : undefined;
   }
 

@@ -197,7 +197,8 @@ export class OpenDevice implements DeviceContext {
 
   /** The account's own standing stays open a little longer, for the side effects that are still running. */
   standing(): DeviceStanding {
-    return standingOf({ ...this.#account.records(), isClosed: this.closing.aborted });
+    const own = this.#account.records();
+    return standingOf({ ...own, isClosed: own.isClosed || this.closing.aborted });
   }
 
   get wasRestored(): boolean {
@@ -237,7 +238,7 @@ export class OpenDevice implements DeviceContext {
   }
 
   requireOpen(todo: string = "Open it again with Home.open"): void {
-    if (!this.closing.aborted) return;
+    if (this.standing().name !== "closed") return;
     const [what, where] = ["this device is closed", { device: this.device.id }];
     throw new ProtocolError({ code: "InvalidState", reason: "Closed", what, todo, where });
   }

@@ -130,8 +130,8 @@ export class Tickets {
   /**
    * Revokes all of the account's tickets: votes for the next session epoch, and waits for a quorum.
    */
-  revoke(options: CallOptions = {}): Promise<void> {
-    return whileMember(this.#context, "revoking tickets", options.signal, (signal) =>
+  revoke(options?: CallOptions): Promise<void> {
+    return whileMember(this.#context, "revoking tickets", options?.signal, (signal) =>
       this.#revoke({ signal }),
     );
   }

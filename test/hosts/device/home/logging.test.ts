@@ -21,3 +21,10 @@ it("an invitation, its run and the call of an undo are safe to log, and can stil
   expect(given).toMatchObject(Array.from({ length: 3 }, () => ({ session: { params } })));
   expect(inspect([run, given], { depth: null })).not.toContain("PRIVATE");
 });
+
+it("a Home is safe to log, also with its getters and symbols", async () => {
+  const laptop = await new World().account(["laptop"]);
+  const logged = inspect(laptop, { depth: 2, showHidden: true, getters: true });
+  expect(logged).toContain("laptop");
+  expect(logged).not.toContain("OpenDevice");
+});

@@ -73,3 +73,10 @@ it("keeps a reference to home.account working after the device has caught up", a
   await w.until(() => phone.snapshot().standing === "voter", 60);
   await expect(w.run(account.count("bills"))).resolves.toBeDefined();
 });
+
+it("is closed, and no longer restoring, once its account is closed", async () => {
+  const { w, phone } = await scene();
+  phone.account.close();
+  expect((await w.run(phone.status())).standing).toBe("closed");
+  await expect(w.run(phone.count("bills"))).rejects.toMatchObject({ reason: "Closed" });
+});
