@@ -92,7 +92,7 @@ export async function openPayload(
       code: "InvalidState",
       reason: "StaleKey",
       what: "the session names no sealing key that this device has",
-      todo: "Call agent.offerSealingKey() on each device before a session begins",
+      todo: "Start a new session, which names the latest key of this device",
       where: { step: place.step, device: device.id },
     });
   }

@@ -103,6 +103,8 @@ export function assembleAccount(
     onOrphan:
       options.onOrphan && ((orphan) => (orphan.once ? options.onOrphan?.(orphan) : undefined)),
     keyHolder: keyHolderOf(options, () => context),
+    showWait: (subject, missing) =>
+      reconciler.show(() => ({ kind: "call", subject, waitingFor: missing() })),
   });
   const keeper = new AccountKeeper({
     device,

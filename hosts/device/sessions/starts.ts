@@ -12,7 +12,7 @@ import type { DeviceAgent, PromptingRun } from "../../../runtime/index.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
 import { writeLateAbort } from "../../../runtime/session/finish/late-abort.ts";
-import { loggable } from "../../../runtime/value/loggable.ts";
+import { redacted } from "../../../runtime/value/loggable.ts";
 import { ifStillTogether } from "../account/refusal.ts";
 import { guardiansOf } from "../account/sharing.ts";
 import type { Standing } from "../account/standing.ts";
@@ -103,7 +103,14 @@ export class Starts {
     });
     // Avoids an unhandled rejection if the application never reads `result`.
     result.catch(() => undefined);
-    return loggable({ ...started.run, result });
+    return redacted({
+      ...started.run,
+      result,
+      // It changes if the start has waited for a sealing key.
+      get session() {
+        return started.run.session;
+      },
+    });
   }
 
   /**
@@ -132,8 +139,10 @@ export class Starts {
    */
   #handleFailure(started: StartedRun<unknown>, error: unknown): unknown {
     const { agent, run } = started;
-    const { id } = run.session;
     if (!(error instanceof ProtocolError) || this.#noSpaceErrors.has(error)) return error;
+    // The start has failed while it waited for a sealing key, so nothing was written.
+    if (run["~progress"].participants === undefined) return error;
+    const { id } = run.session;
     const isStorage = error.code === "Storage";
     // The ledger lacks the event that opens the session, but a write of it that failed may still
     // have reached the disk.

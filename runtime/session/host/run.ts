@@ -107,6 +107,7 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
 
 /** A session that this device is running. @tier everyday */
 export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
+  /** Its `id` throws while `start` still waits for the sealing key of a device that has just joined. */
   readonly session: Session;
   /**
    * The session's result, the same on all devices unless it is private. It rejects with a `ProtocolError` that gives the

@@ -9,6 +9,7 @@ import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { scriptsUnder } from "../../interpreter/legacy-digest.ts";
+import { detached } from "../../event/detached.ts";
 import type { Device } from "../../event/device.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
@@ -17,28 +18,30 @@ import { advertiseFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { accountSays } from "../../membership/account-says.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { openSession } from "../../origin/new-session.ts";
+import { openSessionFromWire } from "../../origin/new-session.ts";
+import { paramsToWire } from "../../origin/params.ts";
 import { drive } from "../../task.ts";
 import { deadlineOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
-import type { HostOptions } from "../host/session-host.ts";
 import { SessionHost } from "../host/session-host.ts";
 import type { EndedSession } from "../journal/effects.ts";
 import { deviceHosting } from "../journal/hosting.ts";
 import { tellError } from "../journal/orphan.ts";
 import { keysToPin } from "../keys/pin.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
-import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
+import { devicesWithoutKey, offeredBy, sealingKeysFor } from "../sealing/offers.ts";
 import { offerKey, renewKey } from "../sealing/one-time-keys.ts";
 import { Drafts } from "../send/draft-approval.ts";
 import type { DraftVerdict } from "../send/draft-approval.ts";
 import { groupKeyFor } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
+import { startOnceSealable } from "./await-keys.ts";
+import type { KeyWaiter } from "./await-keys.ts";
 import type { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
-import type { Joining, OutcomesByRole, PromptingRun, Starting } from "../host/run.ts";
+import type { Joining, OutcomesByRole, PromptingRun, RunOptions, Starting } from "../host/run.ts";
 import { declineOn, invitationsOn, joinOn, requireNewActions } from "./joining.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
 import { requireStreamActions } from "./stream-undos.ts";
@@ -48,7 +51,7 @@ import { fieldOf } from "../host/passed-actions.ts";
  * The options of a `DeviceAgent`.
  * @tier advanced
  */
-export interface AgentOptions extends HostOptions {
+export interface AgentOptions extends KeyWaiter {
   /** Makes the signer for events whose authorization is `"threshold"`, for example with `countersigning`. */
   readonly group?: (agent: DeviceAgent) => Group;
 }
@@ -152,41 +155,58 @@ export class DeviceAgent {
   }
 
   /**
-   * Opens a session and runs this device's roles. The other participants get an invitation through the ledger.
+   * Opens a session and runs this device's roles. The other participants get an invitation through the ledger. If a step
+   * is sealed, the session opens once the keys of its devices have arrived.
    *
    * @throws ProtocolError `InvalidInput` for invalid participants or params, or a device outside the account;
-   *   `Infeasible` for a duration or a count that the params make impossible; `InvalidState` if a step is sealed and a
-   *   device has published no key
+   *   `Infeasible` for a duration or a count that the params make impossible
    */
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
-    const { params = {}, participants, pace } = starting;
-    const expires = deadlineOf("expires", starting.expires, this.#options.time);
-    const { ledger, device } = this.#options;
-    const { name, digest } = protocol;
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>;
+  start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
+  ): PromptingRun<unknown, unknown, unknown, unknown> {
+    const { params = {}, pace } = starting;
+    const { ledger, device, time, keyHolder } = this.#options;
+    const expires = deadlineOf("expires", starting.expires, time);
     requireProtocol(protocol);
-    requireRoles(protocol, participants);
+    requireRoles(protocol, starting.participants);
     requirePace(protocol, pace);
-    requireStreamActions(
-      protocol,
-      rolesPlayedBy(participants, device.id),
-      fieldOf(starting, "actions"),
-    );
-    const session = openSession({
-      roster: { account: ledger.account, constitution: ledger.state.constitution },
-      params: openingParams(protocol, params),
-      script: { ...Object.values(protocol.scripts)[0], protocol: name, digest },
-      participants,
-      nonce: device.random(16),
-      ...present({ expires, pace }),
-      epochMs: epochLengthFor(Object.values(protocol.scripts), this.#options.time),
-      sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
-      groupKey: groupKeyFor(Object.values(protocol.scripts), ledger.state.constitution),
-      keys: keysToPin(protocol, starting.keys, this.#options.keyHolder, false),
+    // The caller may change its objects while the start waits.
+    const participants = detached(starting.participants);
+    const roles = rolesPlayedBy(participants, device.id);
+    requireStreamActions(protocol, roles, fieldOf(starting, "actions"));
+    const scripts = Object.values(protocol.scripts);
+    const script = { ...scripts[0], protocol: protocol.name, digest: protocol.digest };
+    const wire = paramsToWire(script, openingParams(protocol, params));
+    const sessionWith = (sealingKeys: Session["sealingKeys"]): Session => {
+      const { constitution } = ledger.state;
+      const spec = {
+        roster: { account: ledger.account, constitution },
+        script,
+        participants,
+        nonce: device.random(16),
+        ...present({ expires, pace }),
+        epochMs: epochLengthFor(scripts, time),
+        sealingKeys,
+        groupKey: groupKeyFor(scripts, constitution),
+        keys: keysToPin(protocol, starting.keys, keyHolder, false),
+      };
+      return openSessionFromWire(spec, wire);
+    };
+    const play = (options: RunOptions<Result>) =>
+      this.host.play(protocol, sessionWith(sealingKeysFor(scripts, participants, ledger)), options);
+    if (devicesWithoutKey(scripts, participants, ledger).length === 0) return play(starting);
+    const options: RunOptions<Result> = { ...starting };
+    return startOnceSealable(this.#options, {
+      draft: sessionWith(undefined),
+      scripts: protocol.scripts,
+      options,
+      play: (own) => play({ ...options, ...own }),
     });
-    return this.host.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
   }
 
   /**

@@ -58,6 +58,28 @@ export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
   return offers.toSorted((a, b) => b.serial - a.serial || (a.name < b.name ? -1 : 1));
 }
 
+/** Returns the members among the participants. `openSession` reports the others. */
+function membersAmong(participants: Participants, ledger: Ledger): readonly string[] {
+  const players = Object.values(participants).flat();
+  return ledger.state.constitution.members.map(({ id }) => id).filter((id) => players.includes(id));
+}
+
+/** Returns the participants that have a sealed step, and of which the ledger has no sealing key. */
+export function devicesWithoutKey(
+  scripts: readonly Script[],
+  participants: Participants,
+  ledger: Ledger,
+): readonly string[] {
+  if (!isSealed(scripts)) return [];
+  const hasSealedStep = (role: string): boolean =>
+    scripts.every((script) => script.role !== role || isSealed([script]));
+  return membersAmong(participants, ledger).filter(
+    (device) =>
+      offeredBy(ledger, device).length === 0 &&
+      rolesPlayedBy(participants, device).some(hasSealedStep),
+  );
+}
+
 /**
  * Returns the sealing keys for a new session of these scripts, or `undefined` if no step is sealed.
  * @throws ProtocolError `InvalidState` if a device with a sealed step has published no key
@@ -69,25 +91,21 @@ export function sealingKeysFor(
   ledger: Ledger,
 ): Session["sealingKeys"] {
   if (!isSealed(scripts)) return undefined;
-  // Skip non-members here, because `openSession` reports them.
-  const devices = ledger.state.constitution.members
-    .map(({ id }) => id)
-    .filter((id) => Object.values(participants).flat().includes(id));
+  const [device] = devicesWithoutKey(scripts, participants, ledger);
+  if (device !== undefined)
+    throw new ProtocolError({
+      code: "InvalidState",
+      reason: "StaleKey",
+      what: `${device} has not published a sealing key`,
+      todo: "Call offerSealingKey on that device's agent, and await whenSealable here",
+      where: { device },
+    });
   return Object.fromEntries(
-    devices.flatMap((device) => {
-      const [latest] = offeredBy(ledger, device);
-      if (latest !== undefined) return [[device, latest.name]];
-      const hasSealedStep = (role: string): boolean =>
-        scripts.every((script) => script.role !== role || isSealed([script]));
-      if (!rolesPlayedBy(participants, device).some(hasSealedStep)) return [];
-      throw new ProtocolError({
-        code: "InvalidState",
-        reason: "StaleKey",
-        what: `${device} has not published a sealing key`,
-        todo: "Call offerSealingKey on that device at startup, and await whenSealable here",
-        where: { device },
-      });
-    }),
+    membersAmong(participants, ledger).flatMap((id) =>
+      offeredBy(ledger, id)
+        .slice(0, 1)
+        .map(({ name }) => [id, name]),
+    ),
   );
 }
 
