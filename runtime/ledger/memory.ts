@@ -3,6 +3,7 @@
  * optional callback.
  */
 
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { AccountView } from "../account/state.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
@@ -54,6 +55,7 @@ export class MemoryLedger implements Ledger {
   readonly #store: WriteEvents | undefined;
   readonly #topics = new EventTopics();
   readonly #peers = new Set<Peer>();
+  readonly #notStoredListeners = new Set<(error: ProtocolError) => void>();
   /**
    * Events that became admissible through another change, but could not be stored. They are retried
    * with the next change.
@@ -128,7 +130,19 @@ export class MemoryLedger implements Ledger {
     const admissions = events.map((bytes) => this.index.admit(bytes));
     for (const each of admissions)
       if (each.status === "admitted") this.#guard?.onReceive(each.event);
-    this.#commit(admissions, sentTo);
+    try {
+      this.#commit(admissions, sentTo);
+    } catch (error) {
+      if (error instanceof ProtocolError && error.code === "Storage")
+        for (const listener of this.#notStoredListeners) listener(error);
+      throw error;
+    }
+  }
+
+  /** @internal Calls back whenever `receive` cannot store a peer's events. Returns a function that unsubscribes. */
+  onNotStored(listener: (error: ProtocolError) => void): () => void {
+    this.#notStoredListeners.add(listener);
+    return () => void this.#notStoredListeners.delete(listener);
   }
 
   /**

@@ -3,6 +3,7 @@
  * messages, and deletes the messages once they are stored. The *backlog* is the messages that were
  * already waiting when a read began. Sessions wait until it has been read.
  */
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { RelayBacklog } from "../network/backlog.ts";
 import { connectClient } from "../network/connect.ts";
 import type { LogClient, LogPage, NegotiatedClient } from "../../wire/log-client.ts";
@@ -24,6 +25,8 @@ interface InboxReaderOptions extends Pick<
   readonly channel: string;
   /** Handles and stores one message. If it rejects, the message is read again later. */
   readonly take: (message: Uint8Array) => Promise<void>;
+  /** Called each time that the disk refuses a message. */
+  readonly onNotStored: (error: ProtocolError) => void;
   /** Called whenever the inbox's backlog may have become fully read. */
   readonly onRead: () => void;
   /**
@@ -119,7 +122,7 @@ export class InboxReader {
    * inbox again from its start.
    */
   async #storePages(): Promise<void> {
-    const { time, onCaughtUp, onError } = this.#options;
+    const { time, onCaughtUp, onNotStored, onError } = this.#options;
     try {
       for (; this.#pages[0] !== undefined; this.#pages.shift())
         await this.#storePage(this.#pages[0]);
@@ -134,7 +137,8 @@ export class InboxReader {
       this.#cursor = "";
       this.#hasReachedEnd = false;
       this.#cancelRetry = time.at(time.epoch() + RETRY_SECONDS, () => this.#read());
-      onError(error);
+      if (error instanceof ProtocolError && error.code === "Storage") onNotStored(error);
+      else onError(error);
     }
   }
 

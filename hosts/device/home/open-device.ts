@@ -48,6 +48,7 @@ import { Handlers } from "../sessions/handlers.ts";
 import { watchMissingHandlers } from "../sessions/missing-handler.ts";
 import { KeptOrphans } from "../sessions/orphans.ts";
 import { Starts } from "../sessions/starts.ts";
+import { RefusedEvents } from "../context/refused-events.ts";
 import { SingleUseSecrets } from "./secrets.ts";
 import { StatusStore } from "./status-store.ts";
 
@@ -126,8 +127,10 @@ export class OpenDevice implements DeviceContext {
     const { signal } = this.#closed;
     this.reconciler = new Reconciler({ ledger, time, signal, standing, onError });
     this.orphans = new KeptOrphans(this);
+    const refusedEvents = new RefusedEvents(this);
     this.#account = this.#assembleAccount();
     closers.unshift(
+      ledger.onNotStored(refusedEvents.note),
       () => this.#stop(),
       ledger.subscribe(() => this.#steps.notify()),
       ledger.subscribe(() => this.notify(), { session: ledger.account }),
@@ -136,7 +139,7 @@ export class OpenDevice implements DeviceContext {
     );
     this.#missedChanges = new MissedChanges(this);
     this.starts = new Starts(this);
-    this.contacts = new Contacts(this, this.starts, this.orphans);
+    this.contacts = new Contacts(this, this.starts, this.orphans, refusedEvents);
     this.handlers = new Handlers(this, this.contacts, this.starts);
     this.invitations = new DeviceInvitations(this);
     this.losses = new Losses(this);
@@ -147,7 +150,8 @@ export class OpenDevice implements DeviceContext {
     this.backlog.follow(this.relay);
     this.#startAccount();
     const { losses, documents, orphans } = this;
-    this.status = new StatusStore({ open: this, losses, documents, orphans }, this.#steps.watch);
+    const sources = { open: this, losses, documents, orphans, refusedEvents };
+    this.status = new StatusStore(sources, this.#steps.watch);
   }
 
   /** Opens the folder and the connections. Call `resume` next. The folder lock is released by `close`. */

@@ -166,13 +166,22 @@ export class StatusStore {
         return this.#current.value;
       // While the disk fails, the last status stands. The first has none to fall back on.
       if (this.#publishedJson === "") open.ledger.syncDeferred?.();
-      else if (!trySync(open.ledger)) return this.#current.value;
+      else if (!trySync(open.ledger)) return this.#lastWithOutage();
       if (!open.isClosed) this.#publish(status, text);
       return status;
     } finally {
       this.#setTimer();
       this.#deliver();
     }
+  }
+
+  /** Returns the last status, with the disk's refusals in it, which do not depend on unsynced events. */
+  #lastWithOutage(): HomeStatus {
+    const last = this.#current.value;
+    const status = { ...last, pending: this.#sources.refusedEvents.explain(last.pending) };
+    const text = JSON.stringify(status);
+    if (text !== this.#publishedJson && !this.#open.isClosed) this.#publish(status, text);
+    return this.#current.value;
   }
 
   #publish(status: HomeStatus, text: string): void {

@@ -11,6 +11,7 @@ import type { DeviceContext } from "../context/device-context.ts";
 import type { LossStatus, Losses } from "../members/lost.ts";
 import type { KeptOrphans, OrphanStatus } from "../sessions/orphans.ts";
 import { pendingMembership } from "../members/left-behind.ts";
+import type { RefusedEvents } from "../context/refused-events.ts";
 import { liveMembers } from "../account/sharing.ts";
 
 interface MemberStatus {
@@ -66,6 +67,7 @@ export interface StatusSources {
   readonly losses: Losses;
   readonly documents: DocumentCustody;
   readonly orphans: KeptOrphans;
+  readonly refusedEvents: RefusedEvents;
 }
 
 /**
@@ -90,7 +92,10 @@ export function statusOf(sources: StatusSources, status: AccountStatus): HomeSta
     standing,
     recoverable: status.recoverable && isSafe,
     kits: status.kits.map((kit) => ({ ...kit, recoverable: kit.recoverable && isSafe })),
-    pending: [...status.pending, ...(standing === "removed" ? [] : documents.pending)],
+    pending: sources.refusedEvents.explain([
+      ...status.pending,
+      ...(standing === "removed" ? [] : documents.pending),
+    ]),
     members: liveMembers(ledger).map(({ id, kind }) => ({
       id,
       kind,

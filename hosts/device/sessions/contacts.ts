@@ -31,6 +31,7 @@ import { MEMBER } from "../account/refusal.ts";
 import { buildOpening, pendingRun } from "../contacts/opening.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { relayAccess } from "../folder/platform.ts";
+import type { RefusedEvents } from "../context/refused-events.ts";
 import type { Starts } from "./starts.ts";
 import type { RelayBacklog } from "../network/backlog.ts";
 import { inboxChannel, inboxUrl } from "../../wire/inbox-address.ts";
@@ -69,6 +70,7 @@ const inboxesShape = v.object({ relays: v.array(v.string()) });
 export class Contacts {
   readonly #openDevice: DeviceContext;
   readonly #starts: Starts;
+  readonly #refusedEvents: RefusedEvents;
   readonly #context: ContactsContext;
   readonly #sessions: Sessions;
   readonly #inboxId: string;
@@ -82,12 +84,18 @@ export class Contacts {
   #relays: readonly string[] = [];
   #sealingKey: Promise<Uint8Array> | undefined;
 
-  constructor(open: DeviceContext, starts: Starts, orphans: KeptOrphans) {
+  constructor(
+    open: DeviceContext,
+    starts: Starts,
+    orphans: KeptOrphans,
+    refusedEvents: RefusedEvents,
+  ) {
     const { device, options, storage } = open;
     const { disk } = storage;
     const sealingSecret = partySecret(device, "sealing");
     this.#openDevice = open;
     this.#starts = starts;
+    this.#refusedEvents = refusedEvents;
     this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
     const access = relayAccess(options, disk);
     const connections = new InboxConnections(access);
@@ -365,6 +373,7 @@ export class Contacts {
       shared,
       channel: inboxChannel(this.#inboxId),
       take: (bytes) => this.#sessions.receive(bytes),
+      onNotStored: this.#refusedEvents.note,
       group: this.#backlogs,
       onRead: () => this.#backlogChanges.notify(),
       onCaughtUp: () => {

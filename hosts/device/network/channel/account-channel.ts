@@ -223,7 +223,7 @@ export class AccountChannel {
    * until this device's constitution has changed.
    */
   async #followAhead(): Promise<void> {
-    const { relay, ledger, device, onError } = this.#options;
+    const { relay, ledger, device } = this.#options;
     const ahead = this.#readingAhead;
     const logs = relay.logs?.();
     const notice = this.board.laterNotice();
@@ -240,7 +240,11 @@ export class AccountChannel {
     ahead.stop = readMailbox(logs, {
       relayChannel: new RelayChannel(key, device.random),
       ledger,
-      onError,
+      // The reader has passed the refused page, so the next check reads the mailbox from its start.
+      onError: (error) => {
+        delete ahead.commitment;
+        this.#retryAfter(error);
+      },
     });
   }
 
@@ -299,22 +303,24 @@ export class AccountChannel {
     this.#queueCheck(this.#options.onError);
   }
 
-  /** Repeats the check after a disk error, since no event signals that the disk has space again. */
   #queueCheck(onDiskError?: (error: unknown) => void): void {
-    const { time, onError } = this.#options;
     this.#pendingRefreshes += 1;
     this.#serially(() =>
       this.#followAnnouncements().finally(() => {
         this.#pendingRefreshes -= 1;
         if (!this.#isClosed && this.state === "locked-out") this.#options.onProgress?.();
       }),
-    ).catch((error: unknown) => {
-      if (!(error instanceof ProtocolError) || error.code !== "Storage") return onError(error);
-      this.#cancelRetry?.();
-      if (!this.#isClosed)
-        this.#cancelRetry = time.at(time.epoch() + STORES_AGAIN_AFTER, () => this.#queueCheck());
-      onDiskError?.(error);
-    });
+    ).catch((error: unknown) => this.#retryAfter(error, onDiskError));
+  }
+
+  /** Repeats the check after a disk error, since no event signals that the disk has space again. */
+  #retryAfter(error: unknown, onDiskError?: (error: unknown) => void): void {
+    const { time, onError } = this.#options;
+    if (!(error instanceof ProtocolError) || error.code !== "Storage") return onError(error);
+    this.#cancelRetry?.();
+    if (!this.#isClosed)
+      this.#cancelRetry = time.at(time.epoch() + STORES_AGAIN_AFTER, () => this.#queueCheck());
+    onDiskError?.(error);
   }
 
   /**
