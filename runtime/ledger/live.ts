@@ -16,8 +16,8 @@ export function recentEvents(ledger: Ledger, filter: EventFilter): readonly Sign
 }
 
 /**
- * Like `state.sessions`, but may omit finished sessions, except those that manage keys or that this
- * device can resume.
+ * Like `state.sessions`, but may omit finished sessions, except those that manage the present keys or that
+ * this device can resume.
  */
 export function recentSessions(ledger: Ledger): readonly SessionState[] {
   return ledger.recentSessions?.() ?? ledger.state.sessions();

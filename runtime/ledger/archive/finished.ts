@@ -1,7 +1,7 @@
 /**
  * Finds the finished events, which can be moved from memory to the archive. An event is finished if
  * the account's state does not depend on it: the rest still gives the same members, locks,
- * counters, epochs, nonces and latest event of each author. Membership events and notes (records
+ * counters, epochs, nonces and latest event of each author. Membership votes and notes (records
  * outside any protocol session) are never finished.
  * Archived events can still be read. They *expire*, that is, are deleted, only once a quorum votes
  * for an *expiry list*, an event that names them. Applied lists and their votes never expire.
@@ -40,6 +40,8 @@ export interface KeepPolicy {
   readonly now: number;
   /** Whether a finished session is still needed. The sessions that it called stay with it. */
   readonly keepsSession: (session: SessionState) => boolean;
+  /** Whether a session must never expire, though it may be archived. So too the sessions that it called. */
+  readonly isPermanent: (session: SessionState) => boolean;
   /**
    * Whether the event in which `author` published this sealing (encryption) key is still needed.
    */
@@ -69,6 +71,17 @@ export interface Replica {
 const LATEST_KEPT = 10;
 /** Epochs by which a lease or ticket must have run out, to allow for clock skew. */
 const GRACE_EPOCHS = 600;
+/**
+ * The number of later constitutions after which the proposals and consensus messages for one leave
+ * memory. A retracted vote takes a replica back by far fewer.
+ */
+const HEIGHTS_KEPT = 4;
+/** The account events that never expire. */
+const PERMANENT: ReadonlySet<string> = new Set([
+  "CommitSnapshot",
+  "ProposeConstitution",
+  "SupportConstitution",
+]);
 const GRANT = "GrantOperationLock.";
 const RELEASE = "ReleaseOperationLock.";
 const COUNTER = "Counter.";
@@ -121,11 +134,15 @@ function hashesToKeep({ events, ends }: Replica): ReadonlySet<string> {
   const signer = ({ author, authorization }: SignedEvent): string =>
     `${author} ${authorization.kind}`;
   const account = events.filter(isOfAccount);
+  // Each proposal has steps of its own, which no later event continues.
+  const repeated = account.filter(
+    ({ type }) => type !== "ProposeConstitution" && type !== "SupportConstitution",
+  );
   return new Set([
     ...[...new Set(events.map(({ author }) => author))].flatMap(ends),
     ...[...groupEvents(events, signer).values()].flatMap((group) => highest(group, "epoch", 1)),
     ...[...groupEvents(account, signer).values()].flatMap((group) => highest(group, "nonce", 1)),
-    ...[...groupEvents(account, ({ author, step }) => `${author} ${step}`).values()].flatMap(
+    ...[...groupEvents(repeated, ({ author, step }) => `${author} ${step}`).values()].flatMap(
       (group) => highest(group, "iteration", LATEST_KEPT),
     ),
   ]);
@@ -137,22 +154,30 @@ function hashesToKeep({ events, ends }: Replica): ReadonlySet<string> {
  */
 function sessionUnits(
   { state, events: all, isExpired }: Replica,
-  { keepsSession }: KeepPolicy,
+  { keepsSession, isPermanent }: KeepPolicy,
 ): readonly EventUnit[] {
   const sessions = groupEvents(
     all.filter((event) => !isOfAccount(event)),
     ({ session }) => session,
   );
+  const openingOf = (id: string) =>
+    (sessions.get(id) ?? [])
+      .filter(({ step }) => step === openedStep)
+      .map(readRecord)
+      .find((record) => record.kind === "opened");
+  const neverExpires = (id: string | undefined): boolean => {
+    const session = id === undefined ? undefined : state.session(id);
+    if (session === undefined) return false;
+    const opened = openingOf(session.id);
+    return isPermanent(session) || neverExpires(opened && callerOf(opened.origin));
+  };
   const isFinished = (id: string | undefined): boolean => {
     // A calling session is no obstacle to archiving if there is none, or if it has already left
     // memory or expired.
     if (id === undefined || !sessions.has(id) || isExpired(id)) return true;
     const session = state.session(id);
     if (session === undefined || keepsSession(session)) return false;
-    const records = (sessions.get(id) ?? [])
-      .filter(({ step }) => step === openedStep)
-      .map(readRecord);
-    const opened = records.find((record) => record.kind === "opened");
+    const opened = openingOf(id);
     const isCallerFinished = (): boolean => isFinished(opened && callerOf(opened.origin));
     // An unbounded loop runs as a series of nested sessions (`segment`, unrelated to the archive's
     // segment files). One that has continued into the next is finished even while its caller runs,
@@ -170,14 +195,14 @@ function sessionUnits(
     // A session that holds only applied expiry lists (of events to delete) does not have to end
     // before it is archived.
     if (appliedLists < events.length && !isFinished(session)) return [];
-    return [{ session, events, epoch: appliedLists > 0 ? MAX_COUNT : newestEpoch(events) }];
+    const isKeptForGood = appliedLists > 0 || neverExpires(session);
+    return [{ session, events, epoch: isKeptForGood ? MAX_COUNT : newestEpoch(events) }];
   });
 }
 
 /**
  * Returns the units (groups that are archived together) of account events that have lapsed, and no
- * longer determine a lock or counter. A `CommitSnapshot` unit holds a vote for an expiry list, and
- * so never expires.
+ * longer determine a lock or counter.
  */
 function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
   const { state } = replica;
@@ -199,7 +224,7 @@ function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[
       {
         events,
         hasQuorum,
-        epoch: events[0]?.type === "CommitSnapshot" ? MAX_COUNT : newestEpoch(events),
+        epoch: PERMANENT.has(events[0]?.type ?? "") ? MAX_COUNT : newestEpoch(events),
       },
     ];
   });
@@ -208,17 +233,24 @@ function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[
 /**
  * Whether an account event is past its use. A grant must be released or have run out, a ticket must
  * have run out, a sealing key must no longer be kept, and a snapshot vote must be for an applied
- * expiry list. Lock releases and counter votes always qualify, and other types never do.
+ * expiry list. A proposal or a consensus message must be for a constitution that is long past. Lock
+ * releases and counter votes always qualify, and other types never do.
  * @param unit the events that would leave memory with this one
  */
 function hasLapsed(
   event: SignedEvent,
   unit: readonly SignedEvent[],
-  { isExpired }: Replica,
+  { state, isExpired }: Replica,
   { now, keepsOffer }: KeepPolicy,
 ): boolean {
   const { type, payload } = event;
+  const isLongPast = (hash = ""): boolean =>
+    (state.past(hash)?.height ?? Infinity) < state.constitution.height - HEIGHTS_KEPT;
   switch (type) {
+    case "ProposeConstitution":
+      return isPayloadOf(type, payload) && isLongPast(payload.constitution.previous);
+    case "SupportConstitution":
+      return isPayloadOf(type, payload) && isLongPast(payload.on);
     case "GrantOperationLock":
       return (
         isPayloadOf(type, payload) &&

@@ -29,6 +29,7 @@ import { fits } from "../../../../runtime/schema.ts";
 import { nameOfKey } from "../../../../runtime/session/sealing/offers.ts";
 import { roleSecretName } from "../../../../runtime/session/journal/secret.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
+import { supersededTest } from "./superseded.ts";
 
 /**
  * Protocols whose sessions are kept forever, since key packages, guardians' shares and recoveries
@@ -63,8 +64,8 @@ export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
   return {
     now,
     keepsOffer: (key) => sealingKeysInUse.has(nameOfKey(key)),
+    isPermanent: ({ protocol }) => KEY_MANAGEMENT.has(protocol),
     keepsSession: (session) =>
-      KEY_MANAGEMENT.has(session.protocol) ||
       mayHoldLock(ledger, session, now) ||
       unfinishedIds.has(
         signedForSession(session.protocol, () => openedSession(ledger, session.id)?.params) ?? "",
@@ -73,8 +74,8 @@ export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
 }
 
 /**
- * Extends `keptByAccount` with the sessions and offers for which this device still stores a secret,
- * to resume or to erase.
+ * Extends `keptByAccount` with the key management sessions that are not superseded, and the sessions
+ * and offers for which this device still stores a secret, to resume or to erase.
  */
 export function keptByDevice(
   ledger: Ledger,
@@ -83,13 +84,15 @@ export function keptByDevice(
   hasSecret: (name: string) => boolean,
 ): KeepPolicy {
   const account = keptByAccount(ledger, now);
+  const isSuperseded = supersededTest(ledger);
   return {
-    now,
+    ...account,
     keepsOffer: (key, author) =>
       account.keepsOffer(key, author) ||
       (author === device && hasSecret(secretOfKey(nameOfKey(key)))),
     keepsSession: (session) =>
       account.keepsSession(session) ||
+      (account.isPermanent(session) && !isSuperseded(session)) ||
       rolesPlayedBy(session.participants, device).some((role) =>
         hasSecret(roleSecretName(session.id, role)),
       ),

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
+import { recentEvents, recentSessions } from "../../../../runtime/ledger/live.ts";
 import { makeReceipt } from "../../../../runtime/receipt/make.ts";
 import { DAY, World } from "../world/world.ts";
 
@@ -87,4 +88,42 @@ it("archives, expires and encrypts history, and the account stays recoverable", 
 
 it("refuses a retention that looks like a number of days", async () => {
   await expect(world.open("watch", { retention: "30s" })).rejects.toThrow('from "1d"');
+});
+
+it("archives the sessions and proposals of superseded keys, and never deletes them", async () => {
+  const aged = new World("key changes", { cooldown: 60 });
+  const laptop = await aged.account(members, ["bob"]);
+  const ledger = () => aged.home("laptop").account.agent.ledger;
+  const inMemory = (protocol: string) =>
+    recentSessions(ledger()).flatMap((one) => (one.protocol === protocol ? one.id : []));
+  const proposals = { session: ledger().account, type: "ProposeConstitution" };
+  for (const keyset of ["dkd", "sig"])
+    await aged.run(laptop.makeKey(keyset, { members, threshold: 2, entrust: false }));
+  await aged.run(laptop.entrust("dkd", { members: ["bob"], threshold: 1 }));
+  const key = await aged.run(laptop.derive(mail));
+  const lasting = [...inMemory("key-change"), ...inMemory("resharing")];
+  const change = async (): Promise<void> => {
+    await aged.run(laptop.reshare("dkd"));
+    await aged.run(laptop.replaceKey("sig"));
+  };
+  const all = () => ["genesis", "key-change", "resharing", "protected-resharing"].flatMap(inMemory);
+  await change();
+  const superseded = all().filter((id) => !lasting.includes(id));
+  for (const _ of [2, 3]) await change();
+  await aged.settle();
+  await aged.close(...members);
+  for (const id of members) await aged.open(id, { retention: "1d" });
+  expect(all().filter((id) => superseded.includes(id))).toEqual([]);
+  expect(all()).toEqual(expect.arrayContaining(lasting));
+  const { length } = ledger().events(proposals);
+  expect(recentEvents(ledger(), proposals).length).toBeLessThan(length);
+
+  await aged.pass(3 * DAY);
+  expect(ledger().events(proposals)).toHaveLength(length);
+  for (const session of superseded) expect(ledger().events({ session })).not.toEqual([]);
+  for (const id of members) aged.crash(id);
+  await aged.pass(60);
+  await aged.run((await aged.recover("bob", "new")).recovered);
+  expect(await aged.run(aged.home("new").derive(mail))).toEqual(key);
+  expect(aged.errors).toEqual([]);
 });

@@ -27,6 +27,7 @@ export const roster = accountRoster(
 export const policy: KeepPolicy = {
   now: 10_000,
   keepsSession: () => false,
+  isPermanent: () => false,
   keepsOffer: () => false,
 };
 
