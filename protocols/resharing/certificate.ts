@@ -3,6 +3,7 @@
  * and can be checked without the resharing session. Guardians' packages need one, because no
  * constitution vouches for them.
  */
+import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { isSharing } from "../../runtime/crypto/key-package.ts";
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
 import { isElement } from "../../runtime/crypto/ristretto.ts";
@@ -52,6 +53,16 @@ export function describedPackage(
 ): PublicPackage | undefined {
   if (!isSharing(description)) return undefined;
   return publicPackageOf({ ...description, account }, description.commitments);
+}
+
+/** Checks whether two descriptions define the same package, without computing it. */
+export function isSameDescription(a: PackageDescription, b: PackageDescription): boolean {
+  return (
+    a.commitments.length === b.commitments.length &&
+    a.commitments.every((one, at) => equalBytes(one, b.commitments[at] ?? new Uint8Array())) &&
+    a.keyset === b.keyset &&
+    a.members.join(" ") === b.members.join(" ")
+  );
 }
 
 /**

@@ -21,6 +21,7 @@ import {
   certificateOf,
   certifiedPackage,
   describedPackage,
+  isSameDescription,
   packageCertificate,
   packageDescription,
 } from "../../../protocols/resharing/certificate.ts";
@@ -257,7 +258,8 @@ export class Packages {
    */
   record(shared: PublicPackage): void {
     const { keyset, members, commitments } = shared;
-    if (this.#findInNotes(packageHash(shared)) === undefined)
+    const notes = deviceRecords.read(this.#context.ledger);
+    if (!notes.some(({ payload }) => isSameDescription(payload, shared)))
       deviceRecords.write(this.#context, { keyset, members, commitments });
   }
 
@@ -280,9 +282,17 @@ export class Packages {
     );
   }
 
+  /**
+   * Computing a note's package takes curve operations. So it tries the newest notes first, and for a
+   * current package only those of its key.
+   */
   #findInNotes(hash: Uint8Array): PublicPackage | undefined {
     const { ledger } = this.#context;
-    for (const note of deviceRecords.read(ledger).toReversed()) {
+    const key = ledger.state.constitution.keys.find((one) => equalBytes(one.packageHash, hash));
+    const notes = deviceRecords
+      .read(ledger)
+      .filter(({ payload }) => key === undefined || payload.keyset === key.keyset);
+    for (const note of notes.toSorted((a, b) => b.epoch - a.epoch)) {
       const shared = this.#verifyCached(note.hash, () =>
         describedPackage(ledger.account, note.payload),
       );

@@ -4,7 +4,10 @@
  */
 import { packageHash } from "../../../../runtime/crypto/key-package.ts";
 import type { PublicPackage } from "../../../../protocols/index.ts";
-import { describedPackage } from "../../../../protocols/resharing/certificate.ts";
+import {
+  describedPackage,
+  isSameDescription,
+} from "../../../../protocols/resharing/certificate.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Constitution, Ledger, SignedEvent } from "../../../../runtime/index.ts";
@@ -39,21 +42,43 @@ export function neededShares(ledger: Ledger): readonly KeptShare[] {
   const all = kits.length === 0 ? [] : keptNotes(ledger, sealedShares);
   return kits.flatMap(({ id }) =>
     ledger.state.constitution.keys.flatMap((key) => {
-      const ofKey = all.flatMap((kept) => {
-        const { to, commitments } = kept.note.payload;
-        const isOfKey = to === id && equalBytes(commitments[0] ?? new Uint8Array(), key.groupKey);
-        const shared = isOfKey ? packageIn(kept.note) : undefined;
-        return shared?.keyset === key.keyset ? { ...kept, shared } : [];
+      const ofKey = all.filter(({ note: { payload } }) => {
+        const [groupKey = new Uint8Array()] = payload.commitments;
+        return (
+          payload.to === id && payload.keyset === key.keyset && equalBytes(groupKey, key.groupKey)
+        );
       });
-      const current = ofKey.filter(({ shared }) => equalBytes(shared.hash, key.packageHash));
+      const current = withPackages(ofPackage(ofKey, key.packageHash));
       const isComplete = current[0]?.shared.members.every(
         (holder) =>
           ledger.state.member(holder) !== undefined &&
           current.some(({ note }) => note.author === holder),
       );
-      return isComplete === true ? current : ofKey;
+      return isComplete === true ? current : withPackages(ofKey);
     }),
   );
+}
+
+type Kept = readonly KeptNote<SealedShare>[];
+
+function withPackages(notes: Kept): readonly KeptShare[] {
+  return notes.flatMap((kept) => {
+    const shared = packageIn(kept.note);
+    return shared === undefined ? [] : { ...kept, shared };
+  });
+}
+
+/**
+ * Selects the notes that describe the package with this hash. Computing a package takes curve operations, so it
+ * tries the newest notes first, and finds the others by their equal description.
+ */
+function ofPackage(notes: Kept, hash: Uint8Array): Kept {
+  const match = notes
+    .toSorted((a, b) => b.note.epoch - a.note.epoch)
+    .find(({ note }) => equalBytes(packageIn(note)?.hash ?? new Uint8Array(), hash))?.note.payload;
+  return match === undefined
+    ? []
+    : notes.filter(({ note }) => isSameDescription(note.payload, match));
 }
 
 /** Returns the names of the keys of which these shares include a threshold of one sharing. */
