@@ -6,6 +6,7 @@
  * guardians write in other sessions.
  */
 import * as v from "valibot";
+import { isObject } from "../../dsl/support/built-ins.ts";
 import { accountEvents } from "../../dsl/model/event.ts";
 import type { EventAuthorization } from "../event/envelope.ts";
 import { MAX_COUNT, SESSION_ID } from "../event/envelope.ts";
@@ -191,6 +192,9 @@ export type AccountFact = {
   };
 }[AccountEventName];
 
+/** The type that each frozen payload was found to fit. A vote holds a whole constitution, and is read after every account event. */
+const validFor = new WeakMap<object, AccountEventName>();
+
 /** The kind of authorization that each account event needs. */
 const authorizations: Readonly<Record<AccountEventName, EventAuthorization["kind"]>> = {
   ProposeConstitution: "device",
@@ -233,7 +237,11 @@ export function isPayloadOf<Name extends AccountEventName>(
   type: Name,
   payload: unknown,
 ): payload is AccountPayload<Name> {
-  return v.is(accountPayloads[type], payload);
+  if (!isObject(payload) || !Object.isFrozen(payload)) return v.is(accountPayloads[type], payload);
+  if (validFor.get(payload) === type) return true;
+  const isValid = v.is(accountPayloads[type], payload);
+  if (isValid) validFor.set(payload, type);
+  return isValid;
 }
 
 function isFact(fact: {

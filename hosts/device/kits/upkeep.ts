@@ -294,7 +294,8 @@ export class KitUpkeep {
 
   #linksIn({ succession }: Logs): readonly SuccessionLink[] {
     return succession.messages.flatMap(
-      (message) => getOrMake(this.#links, message, () => readLink(message)) ?? [],
+      (message) =>
+        getOrMake(this.#links, message, () => readLink(message, this.#open.ledger)) ?? [],
     );
   }
 

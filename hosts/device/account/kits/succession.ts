@@ -11,7 +11,13 @@ import { successionFault } from "../../../../runtime/account/amendment.ts";
 import { constitutionDocument } from "../../../../runtime/account/constitution-schema.ts";
 import { constitutionOf, plainConstitution } from "../../../../runtime/account/constitution.ts";
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
-import { EVENT_LIMITS, isSignedBy, readEvent } from "../../../../runtime/event/envelope.ts";
+import {
+  EVENT_LIMITS,
+  assumeSigned,
+  eventHash,
+  isSignedBy,
+  readEvent,
+} from "../../../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -58,7 +64,8 @@ export function encodeLink({ admitted, result, proof }: SuccessionLink): Uint8Ar
   });
 }
 
-export function readLink(message: Uint8Array): SuccessionLink | undefined {
+/** @param ledger has already decoded and verified most of the votes */
+export function readLink(message: Uint8Array, ledger?: Ledger): SuccessionLink | undefined {
   const reading = readCbor(message, { maxBytes: message.length, maxDepth: 8 });
   const parsed = v.safeParse(schema, reading.ok ? reading.value : undefined);
   if (!parsed.success) return undefined;
@@ -66,8 +73,16 @@ export function readLink(message: Uint8Array): SuccessionLink | undefined {
   return {
     admitted: admitted && constitutionOf(admitted),
     result: constitutionOf(result),
-    proof: eventsIn(proof),
+    proof: proof.flatMap((bytes) => (ledger && admittedVote(ledger, bytes)) ?? eventsIn([bytes])),
   };
+}
+
+/** Returns the ledger's own object for a vote, whose signature it checked on admission. */
+function admittedVote(ledger: Ledger, bytes: Uint8Array): SignedEvent | undefined {
+  const vote = ledger.get(eventHash(bytes));
+  if (vote?.authorization.kind !== "vote") return undefined;
+  assumeSigned(vote, vote.authorization.key);
+  return vote;
 }
 
 /** Decodes the well-formed events, without checking their signatures. */
@@ -83,14 +98,15 @@ export function follow(
   anchor: Constitution,
   links: readonly SuccessionLink[],
 ): readonly SuccessionLink[] {
+  const byPredecessor = new Map<string | undefined, SuccessionLink[]>();
+  for (const link of links)
+    getOrMake(byPredecessor, (link.admitted ?? link.result).previous, () => []).push(link);
   const path: SuccessionLink[] = [];
   for (;;) {
     const at = path.at(-1)?.result ?? anchor;
-    const next = links.find(
-      (link) =>
-        (link.admitted ?? link.result).previous === at.hash &&
-        getOrMake(verdicts, link, () => isProven(at, link)),
-    );
+    const next = byPredecessor
+      .get(at.hash)
+      ?.find((link) => getOrMake(verdicts, link, () => isProven(at, link)));
     if (next === undefined) return path;
     path.push(next);
   }
