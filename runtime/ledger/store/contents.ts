@@ -7,7 +7,7 @@
 import { fileFault } from "../../../dsl/errors/file-error.ts";
 import type { ClosedSession } from "../snapshot.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
-import { beginsDocument, readDocument } from "../sync/document.ts";
+import { beginsDocument, firstEventIfIntact, readDocument } from "../sync/document.ts";
 import type { Files } from "../../platform/files.ts";
 import { STATE_FILE, eventsFile, incarnationOf, kindOf, sessionOf } from "./names.ts";
 import type { RecordReading } from "./record-file.ts";
@@ -47,7 +47,8 @@ interface EventsFile {
 interface DocumentFile {
   readonly file: string;
   readonly account: string;
-  readonly events: readonly Uint8Array[];
+  /** Reads the copy's events, which are needed only if a log has lost some. */
+  readonly events: () => readonly Uint8Array[];
 }
 
 /** The readable content of a ledger folder, and the problems found in it. */
@@ -235,6 +236,11 @@ function contentOf(
  * any event of the named session confirms its name.
  */
 function readDocumentFile(file: string, bytes: Uint8Array): FileReading {
+  const first = readEvent(firstEventIfIntact(bytes) ?? new Uint8Array(), EVENT_LIMITS);
+  if (first.ok && first.event.session === sessionOf(file)) {
+    const { account } = first.event;
+    return { document: { file, account, events: () => readDocument(bytes).events } };
+  }
   const { events, damaged } = readDocument(bytes);
   let found: SignedEvent | undefined;
   for (const each of events) {
@@ -244,7 +250,7 @@ function readDocumentFile(file: string, bytes: Uint8Array): FileReading {
   }
   if (!found) return { problem: { fault: "Damaged", detail: `${bytes.length} bytes` } };
   const { account, session } = found;
-  const document = { file, account, events };
+  const document = { file, account, events: () => events };
   if (damaged > 0) return { document, problem: { fault: "Damaged", detail: `${damaged} bytes` } };
   if (session === sessionOf(file)) return { document };
   return { document, problem: { fault: "Misplaced", detail: `it belongs to session ${session}` } };

@@ -508,6 +508,7 @@ class FolderLedger {
 
   /** Whether the event was dropped when its session was compacted. */
   #isDropped(bytes: Uint8Array): boolean {
+    if (this.#dropped.size === 0) return false;
     const hash = eventHash(bytes);
     return this.#dropped.has(hash) && this.ledger.get(hash) === undefined;
   }

@@ -71,7 +71,7 @@ export function recover(
       (state?.events ?? 0) - countEvents() - countRetracted(state, refused, restoredHashes),
     );
   const areLogsIntact = problems.length === 0 && lost() === 0;
-  const copies = areLogsIntact ? [] : documents.flatMap((document) => document.events);
+  const copies = areLogsIntact ? [] : documents.flatMap((document) => document.events());
   const restoresNewEvent = (bytes: Uint8Array): boolean => {
     if (ledger.history.has(eventHash(bytes))) return false;
     const before = restoredHashes.size;

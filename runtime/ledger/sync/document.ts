@@ -90,6 +90,21 @@ function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): Docu
   return { events: events.flat(), damaged };
 }
 
+/**
+ * Returns the first event of a document that {@link documentOf} wrote, without decoding the others. Returns `undefined`
+ * unless all of its chunks are changes that match their checksums.
+ */
+export function firstEventIfIntact(document: Uint8Array): Uint8Array | undefined {
+  for (let at = 0; at < document.length;) {
+    const chunk = chunkAt(document, at);
+    if (chunk === undefined || document[at + MAGIC.length + CHECKSUM_BYTES] !== CHANGE_CHUNK)
+      return undefined;
+    at = chunk.end;
+  }
+  const first = chunkAt(document, 0);
+  return first && decodeChange(document.subarray(0, first.end), first.body);
+}
+
 /** Whether the bytes are exactly one change as {@link documentOf} writes it. */
 export function isEventChange(bytes: Uint8Array): boolean {
   const chunk = chunkAt(bytes, 0);
