@@ -8,6 +8,7 @@ import { recoverAccount } from "../../../hosts/device/index.ts";
 import type { Backup } from "../../hosts/device/world/disk.ts";
 import type { RelayDump } from "../../hosts/device/world/relay.ts";
 import { HOUR, World } from "../../hosts/device/world/world.ts";
+import { cpuMs } from "./devices.ts";
 
 /** An account whose devices are closed. */
 export interface AgedAccount {
@@ -90,6 +91,20 @@ export function worldWith(account: AgedAccount): World {
   world.relay.load(relay);
   for (const [name, backup] of disks) world.device(name).disk.restore(backup, true);
   return world;
+}
+
+/** One device opens while the others are offline, and runs for a minute, so that deferred work counts. */
+export async function openingMs(account: AgedAccount): Promise<number> {
+  const [name = ""] = account.disks.keys();
+  const world = worldWith(account);
+  globalThis.gc?.();
+  const start = cpuMs();
+  await world.open(name);
+  await world.pass(60);
+  await world.settle();
+  const ms = cpuMs() - start;
+  await world.close(name);
+  return ms;
 }
 
 /** The account at both ages. With a folder, they are made once and kept there. */

@@ -3,6 +3,9 @@
  * time, and a call counts until they are idle again. `HISTORY` selects a history, and `AGED` names a folder that keeps
  * the aged accounts for later runs.
  */
+import { execFileSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { serialize } from "node:v8";
 import { Repo } from "@automerge/automerge-repo";
 import { documents } from "../../../hosts/automerge/index.ts";
 import type { Home, OfferedLink } from "../../../hosts/device/index.ts";
@@ -11,14 +14,14 @@ import { approvals } from "../../fixtures/protocols/approvals/generated/approval
 import { World } from "../../hosts/device/world/world.ts";
 import { median } from "../timing.ts";
 import { agedAccounts, histories, openDevices } from "./aged-accounts.ts";
-import { recoverFromWords, worldWith } from "./aged-accounts.ts";
+import { openingMs, recoverFromWords, worldWith } from "./aged-accounts.ts";
 import type { AgedAccount } from "./aged-accounts.ts";
 import { cpuMs } from "./devices.ts";
 
 /** Milliseconds, by method. */
 export type Figures = Map<string, number>;
 
-const OPENINGS = 7;
+const OPENINGS = 5;
 const BYTES = Uint8Array.of(1, 2, 3);
 
 /** An open account, on which calls are timed. */
@@ -50,17 +53,12 @@ class Bench {
   }
 }
 
-/** One device opens while the others are offline, and runs for a minute, so that deferred work counts. */
-export async function openingMs(account: AgedAccount): Promise<number> {
-  const { world, devices } = new Bench(account);
-  const [name = ""] = devices;
-  const start = cpuMs();
-  await world.open(name);
-  await world.pass(60);
-  await world.settle();
-  const ms = cpuMs() - start;
-  await world.close(name);
-  return ms;
+/** Like `openingMs`, as an application starts: V8 has compiled nothing, and no cache is filled. */
+function firstOpeningMs(account: AgedAccount): number {
+  const program = fileURLToPath(new URL("first-opening.js", import.meta.url));
+  return Number(
+    execFileSync(process.execPath, ["--expose-gc", program], { input: serialize(account) }),
+  );
 }
 
 async function everydayCalls(bench: Bench, words: readonly string[]): Promise<void> {
@@ -188,6 +186,17 @@ export async function methodFigures(account: AgedAccount): Promise<Figures> {
   return new Map([...bench.figures, ...(await lastResorts(account))]);
 }
 
+/** The medians of measurements that alternate, so that load affects both alike. */
+async function alternating(
+  measure: (account: AgedAccount) => number | Promise<number>,
+  young: AgedAccount,
+  old: AgedAccount,
+): Promise<[young: number, old: number]> {
+  const pairs: (readonly [number, number])[] = [];
+  while (pairs.length < OPENINGS) pairs.push([await measure(young), await measure(old)]);
+  return [median(pairs.map(([ms]) => ms)), median(pairs.map(([, ms]) => ms))];
+}
+
 export async function benchMethods(print: (line: string) => void): Promise<void> {
   const { HISTORY, AGED } = process.env;
   for (const name of ["keys", "members", "recoveries"] as const) {
@@ -202,10 +211,8 @@ export async function benchMethods(print: (line: string) => void): Promise<void>
     // The first run warms the code up.
     await methodFigures(young);
     const [first, second] = [await methodFigures(young), await methodFigures(old)];
-    const openings: (readonly [number, number])[] = [];
-    while (openings.length < OPENINGS)
-      openings.push([await openingMs(young), await openingMs(old)]);
-    row("open", median(openings.map(([ms]) => ms)), median(openings.map(([, ms]) => ms)));
+    row("open, in a new process", ...(await alternating(firstOpeningMs, young, old)));
+    row("open, once more", ...(await alternating(openingMs, young, old)));
     for (const [method, ms] of first) row(method, ms, second.get(method) ?? NaN);
   }
 }
