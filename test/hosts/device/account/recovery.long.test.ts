@@ -37,7 +37,10 @@ it("is complete when its promise resolves, and those who were away learn of it",
 
   const session = ledger.state
     .sessions()
-    .find(({ participants }) => participants["holder"] === "new");
+    .find(
+      ({ protocol, participants }) =>
+        protocol === "protected-resharing" && participants["proposer"] === "new",
+    );
   const receipt = makeReceipt(ledger, session?.id ?? "");
   expect(checkReceipt(JSON.stringify(receipt))).toMatchObject({ unproved: [], doubts: [] });
   const oneGuardian = {
