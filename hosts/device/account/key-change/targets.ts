@@ -122,7 +122,7 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const added = withoutFormer(ledger, recovery.newDevices);
   const threshold = Math.max(before.threshold, added.threshold);
   const holders = {
-    members: [...new Set([...remaining.members, ...owed, ...added.members])],
+    members: [...new Set([...remaining.members, ...added.members, ...owed])],
     threshold,
   };
   const { members } = fillToThreshold(

@@ -2,6 +2,8 @@
 import { expect, it } from "vitest";
 import { hasAccount } from "../../../../hosts/device/index.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { integer, record } from "../../../../runtime/schema.ts";
 import { DAY } from "../world/world.ts";
 import type { World } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
@@ -109,6 +111,22 @@ it("gives each device that is restored beside a survivor a share, and shows the 
       pending: [],
     });
   await check("laptop");
+}, 120_000);
+
+it("leaves a key with its holders if the new device was restored on version 0.5", async () => {
+  const { world, words } = await withKit(["phone"], { threshold: 1 });
+  await world.close("phone");
+  const home = await recoverWith(world, "laptop", words, { lost: [] });
+  const advertisements = noteType("format", "SupportFormat", record({ release: integer() }));
+  advertisements.write(deviceOf(home).account, { release: 5 });
+  await world.pass(60);
+  await world.open("phone");
+  await world.pass(120);
+  for (const name of ["phone", "laptop"])
+    expect(await statusOf(world, name)).toMatchObject({
+      keys: [{ members: ["phone"], threshold: 1 }],
+      pending: [],
+    });
 }, 120_000);
 
 it("works beside guardians in both orders, and returns a key that they lacked", async () => {
