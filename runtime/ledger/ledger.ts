@@ -41,6 +41,8 @@ export interface Ledger {
   recentEvents?(filter: EventFilter): readonly SignedEvent[];
   /** @internal Use `recentSessions` of `live.ts`. */
   recentSessions?(): readonly SessionState[];
+  /** @internal The events that open the sessions which `recentSessions` omits. */
+  archivedOpenings?(): readonly SignedEvent[];
   /** @internal Whether the event or session was deleted under the account's retention. */
   hasExpired?(id: string): boolean;
   /** @internal Whether the event has never arrived. One that was compacted or has expired is not lacking. */

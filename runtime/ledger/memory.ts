@@ -100,6 +100,11 @@ export class MemoryLedger implements Ledger {
     return this.index.state.recentSessions().filter(({ id }) => !this.hasExpired(id));
   }
 
+  /** @internal */
+  archivedOpenings(): readonly SignedEvent[] {
+    return this.history.archive.openings();
+  }
+
   /**
    * @internal Whether the session with this id, or the event with this hash, was deleted by age.
    */

@@ -5,6 +5,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { openedStep } from "../event/record.ts";
 import type { FixedLedger } from "../ledger/fixed.ts";
 import type { Ledger } from "../ledger/ledger.ts";
+import { recentSessions } from "../ledger/live.ts";
 import { creationEntry } from "./changes.ts";
 import { historyOf } from "./history.ts";
 import { devicesIn, receiptOf, receiptWith } from "./receipt.ts";
@@ -61,10 +62,15 @@ function callsOf(ledger: Ledger, session: string): readonly string[] {
   const openingsOf = (id: string) => ledger.events({ session: id, step: openedStep });
   const [root] = openedBy(openingsOf(session));
   if (root === undefined) return [];
-  const all = ledger.state
-    .sessions()
-    .filter(({ id }) => ledger.closed(id) === undefined && ledger.hasExpired?.(id) !== true)
-    .flatMap(({ id }) => openingsOf(id));
+  const all = [
+    ...recentSessions(ledger).flatMap(({ id }) => openingsOf(id)),
+    ...(ledger.archivedOpenings?.() ?? []),
+  ]
+    .filter(
+      ({ session: id }) => ledger.closed(id) === undefined && ledger.hasExpired?.(id) !== true,
+    )
+    // A receipt must not depend on which of its sessions this replica has archived.
+    .toSorted((a, b) => (a.session < b.session ? -1 : Number(a.session > b.session)));
   return treeOf(root, openedBy(all))
     .slice(1)
     .map(({ id }) => id);

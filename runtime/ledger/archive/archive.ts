@@ -4,7 +4,9 @@
  * `SegmentStore` reads and writes the files.
  */
 import { boundedCache } from "../../bounded-cache.ts";
-import { fromHex } from "../../crypto/hash.ts";
+import { equalBytes, fromHex } from "../../crypto/hash.ts";
+import { openedStep } from "../../event/record.ts";
+import { encode } from "../../value/cbor.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { EventFilter } from "../filter.ts";
@@ -108,6 +110,17 @@ export class Archive {
     return this.#read(id, 0, bytes);
   }
 
+  /** Returns the events that open the archived sessions, and decodes no others. */
+  openings(): readonly SignedEvent[] {
+    // `step` is the first field of an event's canonical encoding, after the byte that counts the fields.
+    const start = encode({ step: openedStep }).subarray(1);
+    const isOpening = (event: Uint8Array): boolean =>
+      equalBytes(event.subarray(1, 1 + start.length), start);
+    return [...this.segments.values()].flatMap(({ id, bytes }) =>
+      this.#read(id, 0, bytes, isOpening),
+    );
+  }
+
   /** Writes events to new segments and indexes them. If a write fails, the index is unchanged. */
   add(units: readonly EventUnit[]): void {
     const written = packIntoSegments(units).map((batch) => this.#write(batch));
@@ -157,8 +170,13 @@ export class Archive {
     return this.#read(view.getUint32(0), view.getUint32(4), view.getUint32(8));
   }
 
-  #read(id: number, from: number, to: number): readonly SignedEvent[] {
-    return (this.store?.read(id, from, to) ?? []).flatMap((bytes) => {
+  #read(
+    id: number,
+    from: number,
+    to: number,
+    isWanted: (event: Uint8Array) => boolean = () => true,
+  ): readonly SignedEvent[] {
+    return (this.store?.read(id, from, to) ?? []).filter(isWanted).flatMap((bytes) => {
       const reading = readEvent(bytes, EVENT_LIMITS);
       return reading.ok ? [reading.event] : [];
     });

@@ -109,12 +109,16 @@ it("archives the sessions and proposals of superseded keys, and never deletes th
   const all = () => ["genesis", "key-change", "resharing", "protected-resharing"].flatMap(inMemory);
   await change();
   const superseded = all().filter((id) => !lasting.includes(id));
+  const [withCalls = ""] = inMemory("protected-resharing");
+  await aged.settle();
+  const receipt = laptop.receipt(withCalls);
   for (const _ of [2, 3]) await change();
   await aged.settle();
   await aged.close(...members);
   for (const id of members) await aged.open(id, { retention: "1d" });
   expect(all().filter((id) => superseded.includes(id))).toEqual([]);
   expect(all()).toEqual(expect.arrayContaining(lasting));
+  expect(aged.home("laptop").receipt(withCalls)).toEqual(receipt);
   const { length } = ledger().events(proposals);
   expect(recentEvents(ledger(), proposals).length).toBeLessThan(length);
 
