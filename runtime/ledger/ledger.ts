@@ -41,6 +41,8 @@ export interface Ledger {
   recentEvents?(filter: EventFilter): readonly SignedEvent[];
   /** @internal Use `recentSessions` of `live.ts`. */
   recentSessions?(): readonly SessionState[];
+  /** @internal Whether the session has left memory, so that each question about it reads the disk. */
+  isArchived?(session: string): boolean;
   /** @internal The events that open the sessions which `recentSessions` omits. */
   archivedOpenings?(): readonly SignedEvent[];
   /** @internal Whether the event or session was deleted under the account's retention. */

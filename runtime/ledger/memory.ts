@@ -101,6 +101,11 @@ export class MemoryLedger implements Ledger {
   }
 
   /** @internal */
+  isArchived(session: string): boolean {
+    return this.history.archive.sessions.has(session);
+  }
+
+  /** @internal */
   archivedOpenings(): readonly SignedEvent[] {
     return this.history.archive.openings();
   }

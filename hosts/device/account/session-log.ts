@@ -1,7 +1,6 @@
 /**
  * An in-memory index of one protocol's sessions on the ledger, including those in which this device
- * takes no part. Finished sessions from before the index was built may be missing: see
- * `recentSessions`.
+ * takes no part. It omits the sessions that the device has archived: see `history/keep.ts`.
  */
 import { abortedStep, openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { callerOf, membersOf } from "../../../runtime/event/session.ts";
@@ -54,6 +53,8 @@ export class SessionLog<Params> {
   }
 
   all(): readonly LoggedSession<Params>[] {
+    for (const id of this.#sessions.keys())
+      if (this.#ledger.isArchived?.(id) === true) this.#sessions.delete(id);
     return [...this.#sessions.values()];
   }
 
