@@ -1,7 +1,7 @@
 /**
  * The public API of accounts: `Home`, the lower-level `AccountDevice`, contacts and the key store.
  */
-export { AccountDevice } from "./account/device.ts";
+export { AccountDevice } from "./home/account-device.ts";
 export type {
   AccountDeviceOptions,
   KeyChange,
@@ -34,10 +34,12 @@ export type { JoiningFolder } from "./folder/create.ts";
 export type { HomeFolder } from "./folder/folder.ts";
 export type { Handler, HandlerAnswer } from "./sessions/handlers.ts";
 export type { DeviceRecovery, InviteOptions } from "./members/invitations.ts";
-export type { CheckKitOptions, KitOptions, RecoveryKit, RevokeKitOptions } from "./kits/calls.ts";
-export { recoverAccount } from "./kits/recover-account.ts";
-export type { KitWords } from "./kits/recover-account.ts";
-export type { KitStatus } from "./account/kits/status.ts";
+export type { CheckKitOptions } from "./kits/calls/check.ts";
+export type { KitOptions, RecoveryKit } from "./kits/calls/make.ts";
+export type { RevokeKitOptions } from "./kits/calls/revoke.ts";
+export { recoverAccount } from "./kits/recovery/recover-account.ts";
+export type { KitWords } from "./kits/recovery/recover-account.ts";
+export type { KitStatus } from "./account/kit-services.ts";
 export type { LostOptions } from "./members/lost.ts";
 export type { OpenHomeOptions } from "./folder/options.ts";
 export type { Players } from "./sessions/players.ts";

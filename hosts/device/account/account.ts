@@ -16,7 +16,6 @@ import type { KeyContext } from "./key-change/context.ts";
 import { dueShareReports } from "./key-change/missing-shares.ts";
 import { keyHolderOf } from "./key-holder.ts";
 import { AccountKeys } from "./keys.ts";
-import { KitSealing } from "./kits/sealing.ts";
 import { Locks } from "./locks/locks.ts";
 import { Counters } from "./operations/count.ts";
 import { Derivations } from "./operations/derive.ts";
@@ -35,13 +34,13 @@ import { reportOutdatedMembers } from "./outdated.ts";
 import { ON_MEMBERS } from "./reconcile.ts";
 import type { Reconciler } from "./reconcile.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
-import { KitCooldowns } from "./recovery/kit-cooldown.ts";
 import { rivalRecovery } from "./recovery/rival.ts";
 import type { DataKeys } from "./secrets/data-keys.ts";
 import { standingOf } from "./standing.ts";
 import type { DeviceStanding, OwnRecords } from "./standing.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
+import type { KitServices } from "./kit-services.ts";
 
 interface Operations {
   readonly keyChanges: KeyChanges;
@@ -77,6 +76,7 @@ export interface Account extends KeyContext, Operations {
 export function assembleAccount(
   options: AccountDeviceOptions,
   home: HomeServices,
+  kits: KitServices,
   deviceReconciler: Reconciler,
 ): Account {
   const { device, ledger, time, onError } = options;
@@ -94,7 +94,7 @@ export function assembleAccount(
   const standing = (): DeviceStanding => standingOf(records());
   const shares = new KeptShares(device.erasable);
   const nonces = new NonceVault({ marks: options.marks, random: device.random });
-  const keys = new AccountKeys({ device: device.id, ledger, home, time, shares, signal });
+  const keys = new AccountKeys({ device: device.id, ledger, kits, time, shares, signal });
   const agent = new DeviceAgent({
     ...options,
     off: signal,
@@ -116,7 +116,7 @@ export function assembleAccount(
   });
   signal.addEventListener("abort", () => keeper.close(), { once: true });
   const reconciler = deviceReconciler.forAccount(signal, standing);
-  const parts = { agent, keeper, shares, keys, reconciler, home, records, standing, signal };
+  const parts = { agent, keeper, shares, keys, reconciler, home, kits, records, standing, signal };
   const context: KeyContext = keyContext({ ...options, ...parts, callsEnded: endingCalls.signal });
   const operations: Operations = operationsOf(context, nonces);
   return {
@@ -178,6 +178,5 @@ function start(context: KeyContext, operations: Operations): void {
   // Keep counter values and lock tokens from repeating after a restore or a recovery.
   startHighMarks(context);
   reconciler.add({ kind: "record", on: ON_MEMBERS, due: () => dueShareReports(context) });
-  new KitSealing(context).start();
-  new KitCooldowns(context).start();
+  context.kits.start();
 }

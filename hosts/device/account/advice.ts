@@ -1,20 +1,19 @@
 /** Advice in error messages on how an account can continue without a lost device. */
 import type { Ledger } from "../../../runtime/index.ts";
-import { isIssued, kitMembers, kitsOf } from "./kit-records/notes.ts";
-import type { Kit, KitAtRelay } from "./kit-records/notes.ts";
-import { completeKeysets, neededShares } from "./kit-records/sealed-shares.ts";
+import { completeKeysets, isIssued, kitMembers, kitsOf, neededShares } from "./kit-records.ts";
 import { guardiansOf, idsOf } from "./sharing.ts";
+import type { KitServices } from "./kit-services.ts";
 
 /** The part of an account's context on which advice depends. */
 export interface Advised {
   readonly ledger: Ledger;
-  readonly home: { readonly kitAtRelay: (kit: Kit) => KitAtRelay };
+  readonly kits: Pick<KitServices, "atRelay">;
 }
 
 /** Returns the ids of the kits whose words somebody has, and that are not known to have fallen behind. */
-function usableKits({ ledger, home }: Advised): readonly string[] {
+function usableKits({ ledger, kits }: Advised): readonly string[] {
   const issued = kitsOf(ledger).filter(({ id }) => isIssued(ledger, id));
-  return idsOf(issued.filter((kit) => home.kitAtRelay(kit) !== "diverged"));
+  return idsOf(issued.filter((kit) => kits.atRelay(kit) !== "diverged"));
 }
 
 /**

@@ -16,7 +16,7 @@ import type { AccountDeviceOptions } from "./options.ts";
 import type { AccountReconciler } from "./reconcile.ts";
 import { standingOf } from "./standing.ts";
 import type { DeviceStanding, LocalRecords, OwnRecords } from "./standing.ts";
-import type { Kit, KitAtRelay } from "./kit-records/notes.ts";
+import type { KitServices } from "./kit-services.ts";
 import { liveMembers } from "./sharing.ts";
 
 /**
@@ -32,7 +32,7 @@ export interface Leaving {
   readonly signal: AbortSignal | undefined;
 }
 
-/** What the account's operations need from the device's folder, relay, documents and kits. */
+/** What the account's operations need from the device's folder, relay and documents. */
 export interface HomeServices {
   readonly records: () => LocalRecords;
   readonly hasReadRelay: () => boolean;
@@ -49,15 +49,11 @@ export interface HomeServices {
   readonly beforeLeaving: (leaving: Leaving) => Promise<void>;
   /** Called when a data key has been stored. */
   readonly onDataKey: () => void;
-  readonly kitAtRelay: (kit: Kit) => KitAtRelay;
-  /** Returns true while the relay lacks a record that a kit needs. */
-  readonly hasUnsentKit: () => boolean;
-  /** Returns true while this new device has a kit's seed, and so has yet to take the account's keys. */
-  readonly hasKitSeed: () => boolean;
 }
 
 export interface AccountContext extends AccountDeviceOptions {
   readonly home: HomeServices;
+  readonly kits: KitServices;
   /** Returns the present input of `standingOf`. */
   readonly records: () => OwnRecords;
   readonly standing: () => DeviceStanding;

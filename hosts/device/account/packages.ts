@@ -42,7 +42,7 @@ import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 import { isRecoveryKit } from "../../../runtime/account/kit.ts";
-import { neededShares } from "./kit-records/sealed-shares.ts";
+import { neededShares } from "./kit-records.ts";
 import { ON_MEMBERS } from "./reconcile.ts";
 
 /** The content of a note that records a package dealt to guardians. */

@@ -34,7 +34,7 @@ import type { Packages } from "./packages.ts";
 import { SessionLog, authorsOf } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, isSameSharing, lineageOf, withoutFormer } from "./sharing.ts";
-import { kitVerdicts, kitsOf } from "./kit-records/notes.ts";
+import { kitVerdicts, kitsOf } from "./kit-records.ts";
 import { packageHash as hashOf, publicPackageOf } from "../../../protocols/shared-key.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { cooldownOfKit, isKitId } from "../../../runtime/account/kit.ts";

@@ -23,8 +23,7 @@ import type { Entrusting } from "./operations/entrust.ts";
 import { voterIds } from "./calls.ts";
 import { separatedSince, switchesOf } from "./recovery-set/relay-switches.ts";
 import type { Standing } from "./standing.ts";
-import { reportKits } from "./kits/status.ts";
-import type { KitStatus } from "./kits/status.ts";
+import type { KitStatus } from "./kit-services.ts";
 import { kitWithKeysOr } from "./advice.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
@@ -125,7 +124,7 @@ export async function statusOf(
   const keys = await Promise.all(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
-  const report = await reportKits(context, rewrap.keys);
+  const report = await context.kits.report();
   const isMember = context.standing().membership !== "removed";
   const attempts = recoveryStatus(context);
   const open = attempts.filter(({ state }) => state === "open");

@@ -85,7 +85,7 @@ export class CatchUp {
   #waitingFor(need: RestoreNeed): Restoring {
     const { ledger, device } = this.#options;
     // The device knows nothing yet of what the relay holds for a kit.
-    const [reason, todo] = explanations({ ledger, home: { kitAtRelay: () => "unsent" } })[need];
+    const [reason, todo] = explanations({ ledger, kits: { atRelay: () => "unsent" } })[need];
     const what = `this device runs from a copied or restored folder, and is read-only ${reason}`;
     return { need, error: new ProtocolError({ code: "Storage", what, todo, where: { device } }) };
   }

@@ -7,7 +7,7 @@ import type { AccountContext } from "../account/context.ts";
 import { readRecords, writeRecord } from "../account/secret-records.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import type { DocumentLog } from "./log.ts";
-import { kitsOf } from "../account/kit-records/notes.ts";
+import { kitsOf } from "../account/kit-records.ts";
 
 /** Returns the ids of the keys whose logs have had documents that were neither moved nor given up. */
 export function idsOfUsedLogs(context: AccountContext): readonly string[] {

@@ -32,6 +32,7 @@ import { sizeOf } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
 import { PIECE_BYTES } from "./pieces.ts";
 import { partsIn } from "./segments.ts";
+import { hasUnsentKit } from "../account/kit-services.ts";
 
 /** A log is rewritten when it exceeds twice the size of the documents by this many bytes. */
 const SLACK_BYTES = 32 * 1024;
@@ -413,8 +414,9 @@ export class Uploader {
    */
   #isKeyEscrowed(): boolean {
     const { open, logs } = this.#options;
-    const { packages, recoverySet, home } = open.account;
-    if (!isWrappedForKits(open, logs.current?.key.id ?? "") || home.hasUnsentKit()) return false;
+    const { packages, recoverySet } = open.account;
+    if (!isWrappedForKits(open, logs.current?.key.id ?? "") || hasUnsentKit(open.account))
+      return false;
     return (
       open.relay?.accountChannel.storedSets.isComplete === true ||
       open.ledger.state.constitution.keys

@@ -21,10 +21,11 @@ import { isUnused, withAttempt } from "./set-up.ts";
 import type { SetUpAttempt } from "./set-up.ts";
 import { downloadEncryption, downloadRelayClient } from "./downloads.ts";
 import {
+  RECOVERY_RECORD,
   hasAccountRecord,
+  openKeyStore,
   readAccount,
   requireEmpty,
-  openKeyStore,
   stretchForAccount,
 } from "./folder.ts";
 import type { AccountRecord, HomeFolder } from "./folder.ts";
@@ -33,7 +34,6 @@ import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
 import { acquireFolderMutex } from "./folder-mutex.ts";
 import type { MutexWaitOptions } from "./folder-mutex.ts";
-import { eraseSeed } from "../disk/kit-seed.ts";
 
 /**
  * Creates an account with this device as its only member.
@@ -190,7 +190,7 @@ async function joinOnDisk(
     const device = await newDevice(home, id, disk, store);
     const joined = await admit({ device, disk, unfinished });
     if (joined.roster.account !== unfinished?.roster.account) requireEmpty(store, home);
-    if (unfinished !== undefined) eraseSeed(store);
+    if (unfinished !== undefined) store.erase(RECOVERY_RECORD);
     succeed(id, joined);
     await joined.finish(store);
     stampFolder(home, disk.files);

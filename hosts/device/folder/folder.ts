@@ -60,6 +60,8 @@ const stored = record<StoredAccount>({
   place: optional(record<Encoded<AccountPlace>>({ url: text(), ...encodedSecretFields })),
 });
 const NAME = "account";
+/** The record in which a new device keeps what its recovery needs. Another admission erases it. */
+export const RECOVERY_RECORD = "kit-seed";
 
 /**
  * Stores the account record.

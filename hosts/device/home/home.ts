@@ -23,7 +23,7 @@ import { detached } from "../../../runtime/event/detached.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
 import type { Account } from "../account/account.ts";
-import { AccountDevice } from "../account/device.ts";
+import { AccountDevice } from "./account-device.ts";
 import type { CountOptions } from "../account/operations/count.ts";
 import type { DeriveOptions } from "../account/operations/derive.ts";
 import type { EncryptionOptions } from "../account/operations/encrypt.ts";
@@ -60,8 +60,9 @@ import { hasContacts } from "../contacts/opening.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import type { PublicPackage } from "../../../dsl/index.ts";
 import { awaitPackage } from "../account/key-holder.ts";
-import { checkKit, makeRecoveryKit, revokeKit } from "../kits/calls.ts";
-import type { CheckKitOptions, KitOptions, RecoveryKit, RevokeKitOptions } from "../kits/calls.ts";
+import type { CheckKitOptions } from "../kits/calls/check.ts";
+import type { KitOptions, RecoveryKit } from "../kits/calls/make.ts";
+import type { RevokeKitOptions } from "../kits/calls/revoke.ts";
 import {
   mayComplete,
   ready,

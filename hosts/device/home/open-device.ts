@@ -51,6 +51,7 @@ import { Starts } from "../sessions/starts.ts";
 import { RefusedEvents } from "../context/refused-events.ts";
 import { SingleUseSecrets } from "./secrets.ts";
 import { StatusStore } from "./status-store.ts";
+import { hasUnsentKit } from "../account/kit-services.ts";
 
 /** The key under which a `Home` gives its device to the `automerge` entry point. No entry point exports it. */
 export const OPEN_DEVICE: unique symbol = Symbol("open device");
@@ -128,6 +129,8 @@ export class OpenDevice implements DeviceContext {
     this.reconciler = new Reconciler({ ledger, time, signal, standing, onError });
     this.orphans = new KeptOrphans(this);
     const refusedEvents = new RefusedEvents(this);
+    this.documents = new DocumentCustody(this);
+    this.kits = new Kits(this, this.documents);
     this.#account = this.#assembleAccount();
     closers.unshift(
       ledger.onNotStored(refusedEvents.note),
@@ -143,8 +146,6 @@ export class OpenDevice implements DeviceContext {
     this.handlers = new Handlers(this, this.contacts, this.starts);
     this.invitations = new DeviceInvitations(this);
     this.losses = new Losses(this);
-    this.documents = new DocumentCustody(this);
-    this.kits = new Kits(this, this.documents);
     this.secrets = new SingleUseSecrets(this);
     this.relay = this.#joinRelay();
     this.backlog.follow(this.relay);
@@ -355,7 +356,7 @@ export class OpenDevice implements DeviceContext {
       onConnect: () => backlog.relay?.noteConnection(),
       isRestoring: () => this.standing().restoring !== undefined,
       isRemoved: () => this.standing().membership === "removed",
-      hasUnsentKit: () => this.kits.hasUnsent(),
+      hasUnsentKit: () => hasUnsentKit(this.#account),
     });
     if (relay !== undefined) closers.unshift(() => network.flush(), relay.leave);
     return relay;
@@ -375,9 +376,6 @@ export class OpenDevice implements DeviceContext {
       unrecordedSwitch: () => unrecordedSwitch(storage),
       beforeLeaving: (leaving) => this.documents.beforeLeaving(leaving),
       onDataKey: () => this.notify(),
-      kitAtRelay: (kit) => this.kits.atRelay(kit),
-      hasUnsentKit: () => this.kits.hasUnsent(),
-      hasKitSeed: () => this.kits.hasSeed(),
     };
     return assembleAccount(
       {
@@ -396,6 +394,7 @@ export class OpenDevice implements DeviceContext {
         onRoster: (roster) => void this.adopt(roster).catch(onError),
       },
       home,
+      this.kits.services,
       this.reconciler,
     );
   }

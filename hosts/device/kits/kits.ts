@@ -1,16 +1,22 @@
 /** The recovery kits of an open device: its calls, its upkeep at the relay, and its own recovery from words. */
-import { kitsOf } from "../account/kit-records/notes.ts";
-import type { Kit, KitAtRelay } from "../account/kit-records/notes.ts";
 import type { DeviceContext } from "../context/device-context.ts";
-import { hasSeed } from "../disk/kit-seed.ts";
+import { hasSeed } from "./recovery/seed.ts";
 import type { DocumentCustody } from "../documents/custody.ts";
-import { checkKit, makeRecoveryKit, revokeKit } from "./calls.ts";
-import type { CheckKitOptions, KitOptions, RecoveryKit, RevokeKitOptions } from "./calls.ts";
-import { resumeKitRecovery } from "./recovery.ts";
-import type { KitRecovery } from "./recovery.ts";
-import { KitUpkeep } from "./upkeep.ts";
+import { checkKit } from "./calls/check.ts";
+import { makeRecoveryKit } from "./calls/make.ts";
+import { revokeKit } from "./calls/revoke.ts";
+import type { CheckKitOptions } from "./calls/check.ts";
+import type { KitOptions, RecoveryKit } from "./calls/make.ts";
+import type { RevokeKitOptions } from "./calls/revoke.ts";
+import { resumeKitRecovery } from "./recovery/recovery.ts";
+import type { KitRecovery } from "./recovery/recovery.ts";
+import { KitUpkeep } from "./stored/upkeep.ts";
+import { kitServices } from "./member/services.ts";
+import type { KitServices } from "../account/kit-services.ts";
 
 export class Kits {
+  /** What the account gets. */
+  readonly services: KitServices;
   readonly #open: DeviceContext;
   readonly #documents: DocumentCustody;
   readonly #upkeep: KitUpkeep;
@@ -20,6 +26,10 @@ export class Kits {
     this.#open = open;
     this.#documents = documents;
     this.#upkeep = new KitUpkeep(open, documents);
+    this.services = kitServices(() => open.account, {
+      atRelay: (kit) => this.#upkeep.stateOf(kit),
+      hasSeed: () => hasSeed(open.storage.store),
+    });
   }
 
   async resume(): Promise<void> {
@@ -41,17 +51,5 @@ export class Kits {
   /** Returns `undefined` unless the device was opened with a kit's seed. */
   cancelRecovery(): Promise<void> | undefined {
     return this.#recovery?.cancel();
-  }
-
-  atRelay(kit: Kit): KitAtRelay {
-    return this.#upkeep.stateOf(kit);
-  }
-
-  hasUnsent(): boolean {
-    return kitsOf(this.#open.ledger).some((kit) => this.atRelay(kit) === "unsent");
-  }
-
-  hasSeed(): boolean {
-    return hasSeed(this.#open.storage.store);
   }
 }

@@ -2,7 +2,7 @@
 import { inspect } from "node:util";
 import { describe, expect, it, vi } from "vitest";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { AccountDevice } from "../../../hosts/device/account/device.ts";
+import { AccountDevice } from "../../../hosts/device/home/account-device.ts";
 import { memoryMarks } from "../../../protocols/index.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";

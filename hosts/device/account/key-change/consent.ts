@@ -31,7 +31,6 @@ import { answersTo, ownAnswer, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing } from "./targets.ts";
 import { isRecoveryKit } from "../../../../runtime/account/kit.ts";
-import { askToEntrust } from "./kit-consent.ts";
 import { ON_VOTERS } from "../reconcile.ts";
 
 export class Consent {
@@ -121,7 +120,8 @@ export class Consent {
     const verdict = await askWhileWanted({ ledger, signal, isLate }, async (asking) => {
       let answer = await askPolicy(policy, "change", proposal, asking);
       for (const kit of proposal.added.filter(isRecoveryKit))
-        if (answer.accepted) answer = await askToEntrust(this.#context, kit, proposal.from, asking);
+        if (answer.accepted)
+          answer = await this.#context.kits.askConsent(kit, proposal.from, asking);
       return answer;
     });
     return verdict ?? false;

@@ -51,7 +51,7 @@ import { SponsorAdmission } from "../recovery/admission.ts";
 import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
-import { kitMembers } from "../kit-records/notes.ts";
+import { kitMembers } from "../kit-records.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>

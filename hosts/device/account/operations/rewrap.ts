@@ -23,7 +23,7 @@ import {
 } from "../secret-records.ts";
 import { requireStanding } from "../refusal.ts";
 import { guardiansOf } from "../sharing.ts";
-import { kitsOf } from "../kit-records/notes.ts";
+import { kitsOf } from "../kit-records.ts";
 import { ON_VOTERS } from "../reconcile.ts";
 
 /**

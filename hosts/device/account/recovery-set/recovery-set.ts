@@ -32,7 +32,7 @@ import { guardiansOf, idsOf } from "../sharing.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
 import { pendingSwitches, separatedSince } from "./relay-switches.ts";
-import { kitConsents, kitMembers } from "../kit-records/notes.ts";
+import { kitConsents, kitMembers } from "../kit-records.ts";
 import { ON_MEMBERS } from "../reconcile.ts";
 
 /**

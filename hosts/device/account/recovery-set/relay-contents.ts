@@ -14,8 +14,7 @@ import { decidesRecovery, recoveryEvents } from "./recovery-events.ts";
 import { SECRETS_SESSION, secretNotes } from "../secret-records.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { counterAndLockVotes } from "./lost-history.ts";
-import { KITS_SESSION, kitMembers } from "../kit-records/notes.ts";
-import { neededShares } from "../kit-records/sealed-shares.ts";
+import { KITS_SESSION, kitMembers, neededShares } from "../kit-records.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 
 /**

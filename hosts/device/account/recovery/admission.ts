@@ -16,7 +16,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork, PendingWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { REPEAT_WITH_KIT } from "../advice.ts";
-import { kitMembers } from "../kit-records/notes.ts";
+import { kitMembers } from "../kit-records.ts";
 import { ON_MEMBERS } from "../reconcile.ts";
 
 /**

@@ -27,7 +27,7 @@ import { WORDS_STOLEN } from "../advice.ts";
 import { REJOIN } from "../refusal.ts";
 import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
-import { keepSealedShares } from "../kit-records/sealed-shares.ts";
+import { keepSealedShares } from "../kit-records.ts";
 import { rosterAfter } from "../recovery-log.ts";
 import type { RecoveryAttempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
@@ -207,7 +207,7 @@ export class RecoveryOutcomes {
       )
     )
       return undefined;
-    if (this.#context.home.hasKitSeed()) return undefined;
+    if (this.#context.kits.hasSeed()) return undefined;
     const admissionBase = this.#baseIfJustAdmitted(attempt);
     if (admissionBase !== undefined && (recoveries.isByKit(attempt) || this.#hasTakenPart(attempt)))
       return () => this.#adopt(attempt, admissionBase);

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { recoverAccount } from "../../../../hosts/device/index.ts";
-import { eraseSeed } from "../../../../hosts/device/disk/kit-seed.ts";
+import { eraseSeed } from "../../../../hosts/device/kits/recovery/seed.ts";
 import { platformOf } from "../../../../hosts/device/folder/platform.ts";
 import { openKeyStore } from "../../../../hosts/device/folder/folder.ts";
 import { changedByHand } from "../../../../runtime/index.ts";

@@ -1,11 +1,11 @@
 /** Who can make a kit, what a dishonest holder or a thief achieves, and what `status()` counts. */
 import { expect, it } from "vitest";
-import { sealedShares } from "../../../../hosts/device/account/kit-records/notes.ts";
-import { openDataKeys, openKey } from "../../../../hosts/device/account/kits/open-keys.ts";
-import { kitSecrets } from "../../../../hosts/device/account/kits/secrets.ts";
-import { eventsIn } from "../../../../hosts/device/account/kits/succession.ts";
-import { seedOf } from "../../../../hosts/device/account/kits/words.ts";
-import { findCard, openChannelKeys } from "../../../../hosts/device/kits/card-log.ts";
+import { sealedShares } from "../../../../hosts/device/account/kit-records.ts";
+import { openDataKeys, openKey } from "../../../../hosts/device/kits/reading/open-keys.ts";
+import { kitSecrets } from "../../../../hosts/device/kits/paper/secrets.ts";
+import { eventsIn } from "../../../../hosts/device/kits/stored/succession.ts";
+import { seedOf } from "../../../../hosts/device/kits/paper/words.ts";
+import { findCard, openChannelKeys } from "../../../../hosts/device/kits/stored/card-log.ts";
 import { isRecoveryKit } from "../../../../index.ts";
 import { readBatch } from "../../../../hosts/device/network/channel/event-batch.ts";
 import { sealNotice } from "../../../../hosts/device/network/channel/notice.ts";

@@ -2,7 +2,7 @@
 import { expect } from "vitest";
 import { recoverAccount } from "../../../../hosts/device/index.ts";
 import type { KitOptions, KitWords } from "../../../../hosts/device/index.ts";
-import { seedOf } from "../../../../hosts/device/account/kits/words.ts";
+import { seedOf } from "../../../../hosts/device/kits/paper/words.ts";
 import { appOn } from "../../automerge/documents/apps.ts";
 import { storedOn } from "../keys/stores.ts";
 import { World } from "../world/world.ts";

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { kitSecrets } from "../../../../hosts/device/account/kits/secrets.ts";
-import { seedOf, wordsOf } from "../../../../hosts/device/account/kits/words.ts";
+import { kitSecrets } from "../../../../hosts/device/kits/paper/secrets.ts";
+import { seedOf, wordsOf } from "../../../../hosts/device/kits/paper/words.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
 import { isRecoveryKit, kitId } from "../../../../runtime/account/kit.ts";
 import bip39 from "../../../vectors/bip39.json" with { type: "json" };

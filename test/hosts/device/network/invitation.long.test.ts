@@ -32,7 +32,7 @@ import type { Channel } from "../../../../runtime/ledger/sync/channel.ts";
 import { documentOf } from "../../../../runtime/ledger/sync/document.ts";
 import { idleClock } from "../../../idle-clock.ts";
 import { World } from "../world/world.ts";
-import { wordsOf } from "../../../../hosts/device/account/kits/words.ts";
+import { wordsOf } from "../../../../hosts/device/kits/paper/words.ts";
 
 const time = idleClock(100);
 const random = seededEntropy("invitation");

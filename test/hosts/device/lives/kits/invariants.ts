@@ -1,17 +1,17 @@
 /** What must hold for recovery kits between operations. */
 import assert from "node:assert/strict";
-import { openDataKeys, openKey } from "../../../../../hosts/device/account/kits/open-keys.ts";
-import { kitSecrets } from "../../../../../hosts/device/account/kits/secrets.ts";
-import { seedOf } from "../../../../../hosts/device/account/kits/words.ts";
-import { withKitView } from "../../../../../hosts/device/kits/look-up.ts";
-import type { VisitOptions } from "../../../../../hosts/device/kits/relay-visit.ts";
+import { openDataKeys, openKey } from "../../../../../hosts/device/kits/reading/open-keys.ts";
+import { kitSecrets } from "../../../../../hosts/device/kits/paper/secrets.ts";
+import { seedOf } from "../../../../../hosts/device/kits/paper/words.ts";
+import { withKitView } from "../../../../../hosts/device/kits/reading/look-up.ts";
+import type { VisitOptions } from "../../../../../hosts/device/kits/reading/relay-visit.ts";
 import { recoverAccount } from "../../../../../hosts/device/index.ts";
 import { copyAtRelay, hostOf } from "../documents/at-relay.ts";
 import { covers } from "../documents/model.ts";
 import type { Life } from "../life.ts";
 import { ADVICE, validKits } from "./calls.ts";
 import type { PaperKit } from "./model.ts";
-import type { KitView } from "../../../../../hosts/device/kits/look-up.ts";
+import type { KitView } from "../../../../../hosts/device/kits/reading/look-up.ts";
 import { deviceOf } from "../../parts.ts";
 
 /** @param online the devices that are online and have the latest constitution */

@@ -15,17 +15,17 @@ import type {
   PresenceTicket,
 } from "../../../runtime/index.ts";
 
-import type { ApprovalOptions, CallOptions } from "./calls.ts";
-import { assembleAccount } from "./account.ts";
-import type { Account } from "./account.ts";
-import { onClose } from "./context.ts";
-import type { HomeServices } from "./context.ts";
-import type { CountOptions } from "./operations/count.ts";
-import type { DeriveOptions } from "./operations/derive.ts";
-import type { EncryptionOptions } from "./operations/encrypt.ts";
-import type { LinkOfferOptions, LinkOffers, OfferedLink } from "./operations/link.ts";
-import type { SignOptions } from "./operations/sign.ts";
-import type { TicketOptions } from "./operations/tickets.ts";
+import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
+import { assembleAccount } from "../account/account.ts";
+import type { Account } from "../account/account.ts";
+import { onClose } from "../account/context.ts";
+import type { HomeServices } from "../account/context.ts";
+import type { CountOptions } from "../account/operations/count.ts";
+import type { DeriveOptions } from "../account/operations/derive.ts";
+import type { EncryptionOptions } from "../account/operations/encrypt.ts";
+import type { LinkOfferOptions, LinkOffers, OfferedLink } from "../account/operations/link.ts";
+import type { SignOptions } from "../account/operations/sign.ts";
+import type { TicketOptions } from "../account/operations/tickets.ts";
 import type {
   AccountDeviceOptions,
   OwnLockOptions,
@@ -39,13 +39,14 @@ import type {
   Sharing,
   SignedBytes,
   SignedStatement,
-} from "./options.ts";
-import { checkPolicy } from "./policy.ts";
-import { requireVotes } from "./outdated.ts";
-import { Reconciler } from "./reconcile.ts";
-import type { DeviceStanding } from "./standing.ts";
-import type { AccountStatus } from "./status.ts";
-import { retentionOf } from "./history/retention.ts";
+} from "../account/options.ts";
+import { checkPolicy } from "../account/policy.ts";
+import { requireVotes } from "../account/outdated.ts";
+import { Reconciler } from "../account/reconcile.ts";
+import type { DeviceStanding } from "../account/standing.ts";
+import type { AccountStatus } from "../account/status.ts";
+import { retentionOf } from "../account/history/retention.ts";
+import { kitServices } from "../kits/member/services.ts";
 
 /**
  * The account operations of one device, without storage or networking; most applications use `Home`. Create one per
@@ -326,9 +327,6 @@ const NO_HOME: HomeServices = {
   unrecordedSwitch: () => undefined,
   beforeLeaving: () => Promise.resolve(),
   onDataKey: () => undefined,
-  kitAtRelay: () => "unsent",
-  hasUnsentKit: () => false,
-  hasKitSeed: () => false,
 };
 
 function withoutHome(options: AccountDeviceOptions): () => Account {
@@ -339,7 +337,8 @@ function withoutHome(options: AccountDeviceOptions): () => Account {
   const closed = new AbortController();
   const standing = (): DeviceStanding => account.standing();
   const reconciler = new Reconciler({ ledger, time, signal: closed.signal, standing, onError });
-  const account = assembleAccount(options, NO_HOME, reconciler);
+  const kits = kitServices(() => account);
+  const account: Account = assembleAccount(options, NO_HOME, kits, reconciler);
   onClose(account.signal, () => closed.abort());
   account.start();
   return () => account;

@@ -2,37 +2,30 @@
  * Keeps at the relay what a recovery kit reads before it can reach the recovery set: its card, the
  * channel key and the succession. Every member reads them for `status()`, and voters post what is missing.
  */
-import { fromHex, labelled, sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
-import { getOrMake } from "../../../runtime/get-or-make.ts";
-import type { Constitution, SignedEvent } from "../../../runtime/index.ts";
-import { copiedBy, copyEvents } from "../../../runtime/ledger/kept-notes.ts";
-import { allKits, isKitId } from "../../../runtime/account/kit.ts";
-import { integer, list, record, text } from "../../../runtime/schema.ts";
-import type { LogClient } from "../../wire/log-client.ts";
-import { voterIds } from "../account/calls.ts";
-import { KITS_SESSION, issuedKits, kitsOf } from "../account/kit-records/notes.ts";
-import type { Kit, KitAtRelay } from "../account/kit-records/notes.ts";
-import {
-  SUCCESSION_LOG,
-  encodeLink,
-  follow,
-  isVoted,
-  linksFrom,
-  readLink,
-} from "../account/kits/succession.ts";
-import type { SuccessionLink } from "../account/kits/succession.ts";
-import type { DueWork } from "../account/reconcile.ts";
-import { beforeAdmission } from "../account/recovery/admission.ts";
-import { idsOf, lineageOf } from "../account/sharing.ts";
-import type { PositionStore } from "../disk/mailbox-position.ts";
-import { positionStore } from "../disk/positions.ts";
-import type { RelayConnection } from "../network/account-relay.ts";
-import type { DocumentCustody } from "../documents/custody.ts";
-import type { DeviceContext } from "../context/device-context.ts";
-import { DAY } from "../folder/options.ts";
+import { fromHex, labelled, sha256Hex, toHex } from "../../../../runtime/crypto/hash.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { Constitution, SignedEvent } from "../../../../runtime/index.ts";
+import { copiedBy, copyEvents } from "../../../../runtime/ledger/kept-notes.ts";
+import { allKits, isKitId } from "../../../../runtime/account/kit.ts";
+import { integer, list, record, text } from "../../../../runtime/schema.ts";
+import type { LogClient } from "../../../wire/log-client.ts";
+import { voterIds } from "../../account/calls.ts";
+import { KITS_SESSION, issuedKits, kitsOf } from "../../account/kit-records.ts";
+import type { Kit, KitAtRelay } from "../../account/kit-records.ts";
+import { SUCCESSION_LOG, encodeLink, follow, isVoted, linksFrom, readLink } from "./succession.ts";
+import type { SuccessionLink } from "./succession.ts";
+import type { DueWork } from "../../account/reconcile.ts";
+import { beforeAdmission } from "../../account/recovery/admission.ts";
+import { idsOf, lineageOf } from "../../account/sharing.ts";
+import type { PositionStore } from "../../disk/mailbox-position.ts";
+import { positionStore } from "../../disk/positions.ts";
+import type { RelayConnection } from "../../network/account-relay.ts";
+import type { DocumentCustody } from "../../documents/custody.ts";
+import type { DeviceContext } from "../../context/device-context.ts";
+import { DAY } from "../../folder/options.ts";
 import { CARD_LOG, sealChannelKeys } from "./card-log.ts";
 import { PermanentLog } from "./permanent-log.ts";
-import { ON_MEMBERS } from "../account/reconcile.ts";
+import { ON_MEMBERS } from "../../account/reconcile.ts";
 
 /** What the device last saw at the relay, so that a kit also counts while it is offline. */
 interface LastSeen {

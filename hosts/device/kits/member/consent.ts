@@ -2,10 +2,10 @@
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import type { Asking } from "../../../../protocols/index.ts";
-import { kitConsents } from "../kit-records/notes.ts";
-import type { Kit } from "../kit-records/notes.ts";
-import { askPolicy } from "../policy.ts";
-import type { KeyContext } from "./context.ts";
+import { kitConsents } from "../../account/kit-records.ts";
+import type { Kit } from "../../account/kit-records.ts";
+import { askPolicy } from "../../account/policy.ts";
+import type { KeyContext } from "../../account/key-change/context.ts";
 
 /**
  * Asks the user the question of an `entrust` of every key to the kit, and records a consent.

@@ -4,19 +4,26 @@ import { packageHash } from "../../../../runtime/crypto/key-package.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
-import { askWhileWanted } from "../asking.ts";
-import { voterIds } from "../calls.ts";
-import { onClose } from "../context.ts";
-import type { KeyContext } from "../key-change/context.ts";
-import { ableHolders } from "../key-change/targets.ts";
-import { askToEntrust } from "../key-change/kit-consent.ts";
-import type { DueWork } from "../reconcile.ts";
-import { sealTo } from "../secrets/recipients.ts";
-import { idsOf, lineageOf } from "../sharing.ts";
-import { KITS_SESSION, kitConsents, kitsOf, sealedShares } from "../kit-records/notes.ts";
-import type { Kit } from "../kit-records/notes.ts";
-import { isKeptBy, keepSealedShares, neededShares } from "../kit-records/sealed-shares.ts";
-import { ON_VOTERS } from "../reconcile.ts";
+import { askWhileWanted } from "../../account/asking.ts";
+import { voterIds } from "../../account/calls.ts";
+import { onClose } from "../../account/context.ts";
+import type { KeyContext } from "../../account/key-change/context.ts";
+import { ableHolders } from "../../account/key-change/targets.ts";
+import { askToEntrust } from "./consent.ts";
+import type { DueWork } from "../../account/reconcile.ts";
+import { sealTo } from "../../account/secrets/recipients.ts";
+import { idsOf, lineageOf } from "../../account/sharing.ts";
+import {
+  KITS_SESSION,
+  isKeptBy,
+  keepSealedShares,
+  kitConsents,
+  kitsOf,
+  neededShares,
+  sealedShares,
+} from "../../account/kit-records.ts";
+import type { Kit } from "../../account/kit-records.ts";
+import { ON_VOTERS } from "../../account/reconcile.ts";
 
 export class KitSealing {
   readonly #context: KeyContext;

@@ -3,36 +3,34 @@
  * reads the relay before it opens its session and before it commits. The device adopts the commit
  * only once the seed is erased, since adopting it rotates the channel and deletes what the seed opens.
  */
-import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
-import type { Verdict } from "../../../dsl/index.ts";
-import { publicPackageOf } from "../../../protocols/shared-key.ts";
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import type { SessionRun, SignedEvent } from "../../../runtime/index.ts";
-import { cooldownOfKit } from "../../../runtime/account/kit.ts";
-import { anySignal } from "../../../runtime/time/signals.ts";
-import { ROUND_TRIP } from "../account/key-change/context.ts";
-import { ableHolders } from "../account/key-change/targets.ts";
-import { openDataKeys, openKey } from "../account/kits/open-keys.ts";
-import { kitSecrets } from "../account/kits/secrets.ts";
-import type { KitSecrets } from "../account/kits/secrets.ts";
-import type { RecoveryAttempt } from "../account/recovery-log.ts";
-import { beforeAdmission } from "../account/recovery/admission.ts";
-import { isVetoed } from "../account/recovery/progress.ts";
-import { isSuperseded } from "../account/recovery/superseded.ts";
-import { idsOf } from "../account/sharing.ts";
-import type { DeviceContext } from "../context/device-context.ts";
-import { withKitView } from "./look-up.ts";
-import type { KitView } from "./look-up.ts";
+import { ProtocolError, accepted, rejected } from "../../../../dsl/index.ts";
+import type { Verdict } from "../../../../dsl/index.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import type { SessionRun, SignedEvent } from "../../../../runtime/index.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
+import { anySignal } from "../../../../runtime/time/signals.ts";
+import { ROUND_TRIP } from "../../account/key-change/context.ts";
+import { kitSecrets } from "../paper/secrets.ts";
+import type { KitSecrets } from "../paper/secrets.ts";
+import type { RecoveryAttempt } from "../../account/recovery-log.ts";
+import { beforeAdmission } from "../../account/recovery/admission.ts";
+import { isVetoed } from "../../account/recovery/progress.ts";
+import { isSuperseded } from "../../account/recovery/superseded.ts";
+import { idsOf } from "../../account/sharing.ts";
+import type { DeviceContext } from "../../context/device-context.ts";
+import { withKitView } from "../reading/look-up.ts";
+import type { KitView } from "../reading/look-up.ts";
 import { KitSponsor } from "./sponsor.ts";
-import { eraseSeed, hasSeed, loadSeed, saveSeed } from "../disk/kit-seed.ts";
-import type { StoredSeed } from "../disk/kit-seed.ts";
-import { backoff } from "../../../runtime/time/backoff.ts";
-import type { DueWork } from "../account/reconcile.ts";
-import { isIssued, issuedKits } from "../account/kit-records/notes.ts";
-import { switchesNotYetAt } from "../account/recovery-set/relay-switches.ts";
-import { ON_MEMBERS } from "../account/reconcile.ts";
-import { hasReadRelay, until, untilRead } from "../context/waits.ts";
-import { isConnectionError } from "../transport/relay-errors.ts";
+import { eraseSeed, hasSeed, loadSeed, saveSeed } from "./seed.ts";
+import type { StoredSeed } from "./seed.ts";
+import { backoff } from "../../../../runtime/time/backoff.ts";
+import type { DueWork } from "../../account/reconcile.ts";
+import { isIssued, issuedKits } from "../../account/kit-records.ts";
+import { switchesNotYetAt } from "../../account/recovery-set/relay-switches.ts";
+import { ON_MEMBERS } from "../../account/reconcile.ts";
+import { hasReadRelay, until, untilRead } from "../../context/waits.ts";
+import { isConnectionError } from "../../transport/relay-errors.ts";
+import { takeKeys } from "./take-keys.ts";
 
 /** Epochs before the second attempt to read the relay. The pause then grows. */
 const RETRY = { first: 4, max: 600 };
@@ -262,34 +260,10 @@ export class KitRecovery {
     );
     relay?.accountChannel.offerKeys(view.channelKeys);
     if (own === undefined || this.isOver()) return;
-    await this.#takeKeys(view, idsOf(own.result.members));
+    await takeKeys(open, view, idsOf(own.result.members));
     await open.storage.disk.settle();
     this.#end();
     relay?.accountChannel.storedSets.flush();
-  }
-
-  /** Stores the data keys, and each key of which the remaining members hold too few shares. */
-  async #takeKeys(view: KitView, remaining: readonly string[]): Promise<void> {
-    const { ledger, device, account, options } = this.#open;
-    const context = account;
-    await context.rewrap.adopt(await openDataKeys(view));
-    for (const key of ledger.state.constitution.keys) {
-      const { keyset, groupKey } = key;
-      const { members, threshold } = ableHolders(context, keyset);
-      const survivors = members.filter((id) => id !== device.id && remaining.includes(id));
-      if (survivors.length >= threshold) continue;
-      const secret = await openKey(view, key);
-      if (secret === undefined) {
-        const todo = "If guardians hold the key, bring them online. Otherwise call replaceKey";
-        const what = `the relay has too few shares of the ${keyset} key for this kit`;
-        options.onError(context.keys.stateError(what, todo));
-        continue;
-      }
-      const about = { account: ledger.account, keyset, members: [device.id] };
-      const publicPackage = publicPackageOf(about, [groupKey]);
-      await context.shares.save({ secret, publicPackage });
-      context.packages.record(publicPackage);
-    }
   }
 
   #end(): void {

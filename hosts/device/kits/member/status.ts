@@ -3,32 +3,22 @@ import { present } from "../../../../dsl/support/defined-fields.ts";
 import { earlierKeys } from "../../../../protocols/kept-shares.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
-import type { KeyContext } from "../key-change/context.ts";
-import { dueSharing, isStranded } from "../key-change/targets.ts";
-import type { PendingWork } from "../reconcile.ts";
-import { readRecords } from "../secret-records.ts";
-import type { DataKeys } from "../secrets/data-keys.ts";
-import { idsOf, isSameSharing } from "../sharing.ts";
-import { isIssued, kitMembers, kitsOf } from "../kit-records/notes.ts";
-import { completeKeysets, isKeptBy, neededShares } from "../kit-records/sealed-shares.ts";
-import { voterIds } from "../calls.ts";
-
-/** The state of one recovery kit. @tier advanced */
-export interface KitStatus {
-  /** The id that `makeRecoveryKit` has returned. It is no secret. */
-  readonly id: string;
-  /** Whether the kit's words would now bring back every key, and every document that the relay has acknowledged. */
-  readonly recoverable: boolean;
-  /** The epochs in which a device can veto a recovery with this kit. Absent if there are none. */
-  readonly cooldown?: number;
-}
-
-interface KitsReport {
-  readonly kits: readonly KitStatus[];
-  /** The names of the keys that some kit would bring back. */
-  readonly keysets: readonly string[];
-  readonly pending: readonly PendingWork[];
-}
+import type { KeyContext } from "../../account/key-change/context.ts";
+import { dueSharing, isStranded } from "../../account/key-change/targets.ts";
+import type { PendingWork } from "../../account/reconcile.ts";
+import { readRecords } from "../../account/secret-records.ts";
+import type { DataKeys } from "../../account/secrets/data-keys.ts";
+import { idsOf, isSameSharing } from "../../account/sharing.ts";
+import {
+  completeKeysets,
+  isIssued,
+  isKeptBy,
+  kitMembers,
+  kitsOf,
+  neededShares,
+} from "../../account/kit-records.ts";
+import { voterIds } from "../../account/calls.ts";
+import type { KitStatus, KitsReport } from "../../account/kit-services.ts";
 
 const OBSTACLES = {
   unissued:
@@ -39,13 +29,13 @@ const OBSTACLES = {
 } as const;
 
 export async function reportKits(context: KeyContext, dataKeys: DataKeys): Promise<KitsReport> {
-  const { ledger, home } = context;
+  const { ledger } = context;
   const kits: KitStatus[] = [];
   const keysets: string[] = [];
   const pending: PendingWork[] = [];
   for (const id of idsOf(kitMembers(ledger))) {
     const kit = isIssued(ledger, id) ? kitsOf(ledger).find((one) => one.id === id) : undefined;
-    const state = kit === undefined ? "unissued" : home.kitAtRelay(kit);
+    const state = kit === undefined ? "unissued" : context.kits.atRelay(kit);
     const recoverable = state === "stored" && (await hasEverything(context, dataKeys, id));
     kits.push({ id, recoverable, ...present({ cooldown: cooldownOfKit(id) || undefined }) });
     if (state === "stored") keysets.push(...sealedKeysets(context, id));

@@ -2,20 +2,25 @@
  * The messages at a recovery kit's address: its card, and each key of the account's relay channel,
  * sealed to the kit. The sealing is deterministic, so a device checks another's by comparing it with its own.
  */
-import { deriveEntropy } from "../../../runtime/crypto/entropy.ts";
-import { equalBytes, labelled } from "../../../runtime/crypto/hash.ts";
-import { isSignedBy } from "../../../runtime/event/envelope.ts";
-import type { Ledger } from "../../../runtime/index.ts";
-import type { Note } from "../../../runtime/ledger/notes.ts";
-import { bytes, fits, oneOf, record } from "../../../runtime/schema.ts";
-import { encode, readCbor } from "../../../runtime/value/cbor.ts";
-import { kitCards } from "../account/kit-records/notes.ts";
-import type { Kit, KitCard } from "../account/kit-records/notes.ts";
-import type { KitSecrets } from "../account/kits/secrets.ts";
-import { eventsIn } from "../account/kits/succession.ts";
-import { sealTo, unsealWith } from "../account/secrets/recipients.ts";
-import { CHANNEL_KEY_BYTES, encodedKeyField, fromEncoded, toEncoded } from "../transport/place.ts";
-import type { Encoded } from "../transport/place.ts";
+import { deriveEntropy } from "../../../../runtime/crypto/entropy.ts";
+import { equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
+import { isSignedBy } from "../../../../runtime/event/envelope.ts";
+import type { Ledger } from "../../../../runtime/index.ts";
+import type { Note } from "../../../../runtime/ledger/notes.ts";
+import { bytes, fits, oneOf, record } from "../../../../runtime/schema.ts";
+import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
+import { kitCards } from "../../account/kit-records.ts";
+import type { Kit, KitCard } from "../../account/kit-records.ts";
+import type { KitSecrets } from "../paper/secrets.ts";
+import { eventsIn } from "./succession.ts";
+import { sealTo, unsealWith } from "../../account/secrets/recipients.ts";
+import {
+  CHANNEL_KEY_BYTES,
+  encodedKeyField,
+  fromEncoded,
+  toEncoded,
+} from "../../transport/place.ts";
+import type { Encoded } from "../../transport/place.ts";
 
 export const CARD_LOG = "card";
 

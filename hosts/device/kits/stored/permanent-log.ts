@@ -1,9 +1,9 @@
 /** A live copy of a relay log whose messages nobody can delete. */
-import { sha256Hex } from "../../../runtime/crypto/hash.ts";
-import { hkdf } from "../../../runtime/crypto/kdf.ts";
-import type { LogClient } from "../../wire/log-client.ts";
-import { RelayChannel } from "../network/channel/relay-channel.ts";
-import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { sha256Hex } from "../../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import type { LogClient } from "../../../wire/log-client.ts";
+import { RelayChannel } from "../../network/channel/relay-channel.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
 
 export class PermanentLog {
   /** The distinct messages, decrypted, in the relay's order. The list is replaced if the relay has lost some. */

@@ -2,27 +2,27 @@
  * Plays a recovery kit's roles on the new device: the sponsor and only guardian of a recovery
  * session. The session reshares a key that the seed gives, so the account needs no key of its own.
  */
-import type { Verdict } from "../../../dsl/index.ts";
-import { recoveryProtocol } from "../../../protocols/index.ts";
-import { planRecovery } from "../../../protocols/recovery/plan.ts";
-import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
-import { publicPackageOf, unstored } from "../../../protocols/shared-key.ts";
-import { scalarFrom, scalars } from "../../../runtime/crypto/ristretto.ts";
-import { commitmentsTo } from "../../../runtime/crypto/secret-sharing.ts";
-import { openedStep } from "../../../runtime/event/record.ts";
-import { DeviceAgent } from "../../../runtime/index.ts";
-import { votingKeyMade } from "../../../runtime/membership/voting-memory.ts";
-import type { Constitution, Device, SessionRun } from "../../../runtime/index.ts";
-import { endorse, endorsements } from "../../../runtime/membership/endorsement.ts";
-import { cooldownOfKit } from "../../../runtime/account/kit.ts";
-import { WEEK } from "../account/key-change/context.ts";
-import type { KitSecrets } from "../account/kits/secrets.ts";
-import type { SuccessionLink } from "../account/kits/succession.ts";
-import { rosterAfter } from "../account/recovery-log.ts";
-import type { RecoveryAttempt } from "../account/recovery-log.ts";
-import { kitSleepsSince } from "../account/recovery/cooldown.ts";
-import { abortedBy } from "../account/session-log.ts";
-import type { DeviceContext } from "../context/device-context.ts";
+import type { Verdict } from "../../../../dsl/index.ts";
+import { recoveryProtocol } from "../../../../protocols/index.ts";
+import { planRecovery } from "../../../../protocols/recovery/plan.ts";
+import type { KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
+import { publicPackageOf, unstored } from "../../../../protocols/shared-key.ts";
+import { scalarFrom, scalars } from "../../../../runtime/crypto/ristretto.ts";
+import { commitmentsTo } from "../../../../runtime/crypto/secret-sharing.ts";
+import { openedStep } from "../../../../runtime/event/record.ts";
+import { DeviceAgent } from "../../../../runtime/index.ts";
+import { votingKeyMade } from "../../../../runtime/membership/voting-memory.ts";
+import type { Constitution, Device, SessionRun } from "../../../../runtime/index.ts";
+import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
+import { WEEK } from "../../account/key-change/context.ts";
+import type { KitSecrets } from "../paper/secrets.ts";
+import type { SuccessionLink } from "../stored/succession.ts";
+import { rosterAfter } from "../../account/recovery-log.ts";
+import type { RecoveryAttempt } from "../../account/recovery-log.ts";
+import { kitSleepsSince } from "../../account/recovery/cooldown.ts";
+import { abortedBy } from "../../account/session-log.ts";
+import type { DeviceContext } from "../../context/device-context.ts";
 
 interface SponsorOptions {
   /** The kit's id. */

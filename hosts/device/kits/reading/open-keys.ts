@@ -7,13 +7,12 @@ import { isSignedBy } from "../../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { GroupKey, Ledger, SignedEvent } from "../../../../runtime/index.ts";
 import { copies } from "../../../../runtime/ledger/kept-notes.ts";
-import { secretNotes } from "../secret-records.ts";
-import { withKeyId } from "../secrets/data-keys.ts";
-import type { DataKey } from "../secrets/data-keys.ts";
-import { unsealWith } from "../secrets/recipients.ts";
-import { sealedShares } from "../kit-records/notes.ts";
-import { packageIn } from "../kit-records/sealed-shares.ts";
-import { eventsIn } from "./succession.ts";
+import { secretNotes } from "../../account/secret-records.ts";
+import { withKeyId } from "../../account/secrets/data-keys.ts";
+import type { DataKey } from "../../account/secrets/data-keys.ts";
+import { unsealWith } from "../../account/secrets/recipients.ts";
+import { packageIn, sealedShares } from "../../account/kit-records.ts";
+import { eventsIn } from "../stored/succession.ts";
 
 /** What a kit's words have found. */
 export interface KitFindings {

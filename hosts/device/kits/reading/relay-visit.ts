@@ -1,15 +1,15 @@
 /** A short connection on which a recovery kit reads whole logs, without a device of its own. */
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { sha256Hex } from "../../../runtime/crypto/hash.ts";
-import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
-import { Notifier } from "../../../runtime/time/notifier.ts";
-import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { LogClient, NegotiatedClient } from "../../wire/log-client.ts";
-import { eventsIn } from "../account/kits/succession.ts";
-import { readBatch } from "../network/channel/event-batch.ts";
-import { throwIfCancelled } from "../folder/folder-mutex.ts";
-import { PermanentLog } from "./permanent-log.ts";
-import { isConnectionError } from "../transport/relay-errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { sha256Hex } from "../../../../runtime/crypto/hash.ts";
+import type { SignedEvent, TimeSource } from "../../../../runtime/index.ts";
+import { Notifier } from "../../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import type { LogClient, NegotiatedClient } from "../../../wire/log-client.ts";
+import { eventsIn } from "../stored/succession.ts";
+import { readBatch } from "../../network/channel/event-batch.ts";
+import { throwIfCancelled } from "../../folder/folder-mutex.ts";
+import { PermanentLog } from "../stored/permanent-log.ts";
+import { isConnectionError } from "../../transport/relay-errors.ts";
 
 export interface VisitOptions {
   readonly connect: (url: string, onError: (error: unknown) => void) => Promise<NegotiatedClient>;

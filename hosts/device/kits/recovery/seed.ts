@@ -1,10 +1,11 @@
 /** The record in which a new device keeps a kit's seed while its recovery runs. */
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { present } from "../../../dsl/support/defined-fields.ts";
-import { refuseNewer } from "../../../runtime/format.ts";
-import { bytes, deviceId, fits, list, oneOf, optional } from "../../../runtime/schema.ts";
-import { record, text } from "../../../runtime/schema.ts";
-import type { KeyStore } from "./key-store.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
+import { refuseNewer } from "../../../../runtime/format.ts";
+import { bytes, deviceId, fits, list, oneOf, optional } from "../../../../runtime/schema.ts";
+import { record, text } from "../../../../runtime/schema.ts";
+import type { KeyStore } from "../../disk/key-store.ts";
+import { RECOVERY_RECORD } from "../../folder/folder.ts";
 
 export interface StoredSeed {
   readonly seed: Uint8Array;
@@ -16,7 +17,6 @@ export interface StoredSeed {
   readonly session?: string | undefined;
 }
 
-const NAME = "kit-seed";
 const schema = record<StoredSeed & { readonly version: 2 }>({
   version: oneOf(2),
   seed: bytes(32),
@@ -26,15 +26,15 @@ const schema = record<StoredSeed & { readonly version: 2 }>({
 });
 
 export function saveSeed(store: KeyStore, { seed, url, lost, session }: StoredSeed): void {
-  store.save(NAME, { version: 2, seed, url, lost, ...present({ session }) });
+  store.save(RECOVERY_RECORD, { version: 2, seed, url, lost, ...present({ session }) });
 }
 
 export function hasSeed(store: KeyStore): boolean {
-  return store.has(NAME);
+  return store.has(RECOVERY_RECORD);
 }
 
 export function loadSeed(store: KeyStore): StoredSeed {
-  const stored = store.load(NAME);
+  const stored = store.load(RECOVERY_RECORD);
   refuseNewer("the record of a recovery", stored);
   if (fits(schema, stored)) return stored;
   throw new ProtocolError({
@@ -45,5 +45,5 @@ export function loadSeed(store: KeyStore): StoredSeed {
 }
 
 export function eraseSeed(store: KeyStore): void {
-  store.erase(NAME);
+  store.erase(RECOVERY_RECORD);
 }

@@ -29,8 +29,8 @@ import { lossProof, lossReports } from "../../../../runtime/membership/loss.ts";
 import { isVoteFor } from "../../../../runtime/receipt/history.ts";
 import { fits } from "../../../../runtime/schema.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
-import { nestedResharing } from "../nested-resharing.ts";
-import { idsOf, lineageOf } from "../sharing.ts";
+import { nestedResharing } from "../../account/nested-resharing.ts";
+import { idsOf, lineageOf } from "../../account/sharing.ts";
 
 /** One change: a constitution, or the two of a recovery. A constitution that a card names needs no proof. */
 export interface SuccessionLink {

@@ -6,15 +6,15 @@
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
-import { askWhileWanted } from "../asking.ts";
-import type { KeyContext } from "../key-change/context.ts";
-import type { DueWork } from "../reconcile.ts";
-import type { RecoveryAttempt } from "../recovery-log.ts";
-import { confirmRecovery } from "./release.ts";
-import { abortedBy } from "../session-log.ts";
-import { kitVerdicts } from "../kit-records/notes.ts";
-import type { KitVerdict } from "../kit-records/notes.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { askWhileWanted } from "../../account/asking.ts";
+import type { KeyContext } from "../../account/key-change/context.ts";
+import type { DueWork } from "../../account/reconcile.ts";
+import type { RecoveryAttempt } from "../../account/recovery-log.ts";
+import { confirmRecovery } from "../../account/recovery/release.ts";
+import { abortedBy } from "../../account/session-log.ts";
+import { kitVerdicts } from "../../account/kit-records.ts";
+import type { KitVerdict } from "../../account/kit-records.ts";
+import { ON_MEMBERS } from "../../account/reconcile.ts";
 
 export class KitCooldowns {
   readonly #context: KeyContext;

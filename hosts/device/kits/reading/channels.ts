@@ -1,15 +1,15 @@
 /** Chooses among the channel keys that are sealed to a recovery kit. Any present or former member can seal one. */
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import type { Member } from "../../../runtime/account/constitution.ts";
-import type { Ledger } from "../../../runtime/index.ts";
-import { voterIds } from "../account/calls.ts";
-import { idsOf, lineageOf } from "../account/sharing.ts";
-import { NOTICES_LOG, firstBoardKey } from "../network/channel/board.ts";
-import { byPrecedence, commitmentTo, isSignedWith } from "../network/channel/notice.ts";
-import type { ChannelNotice } from "../network/channel/notice.ts";
-import { logIdOf } from "../network/channel/relay-channel.ts";
-import type { ChannelSecret } from "../transport/place.ts";
-import type { ChannelKeys } from "./card-log.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import type { Member } from "../../../../runtime/account/constitution.ts";
+import type { Ledger } from "../../../../runtime/index.ts";
+import { voterIds } from "../../account/calls.ts";
+import { idsOf, lineageOf } from "../../account/sharing.ts";
+import { NOTICES_LOG, firstBoardKey } from "../../network/channel/board.ts";
+import { byPrecedence, commitmentTo, isSignedWith } from "../../network/channel/notice.ts";
+import type { ChannelNotice } from "../../network/channel/notice.ts";
+import { logIdOf } from "../../network/channel/relay-channel.ts";
+import type { ChannelSecret } from "../../transport/place.ts";
+import type { ChannelKeys } from "../stored/card-log.ts";
 
 export interface Channels {
   /** The keys that a voter of their time has announced, latest first, and then the account's first key. */

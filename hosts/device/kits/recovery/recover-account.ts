@@ -1,27 +1,27 @@
 /** Sets up a new device's folder from a recovery kit's words. `recovery.ts` does the rest. */
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
-import { recoveringRoster } from "../../../protocols/recovery/account.ts";
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import { publicSide } from "../../../runtime/index.ts";
-import type { AccountRoster, Device, TimeSource } from "../../../runtime/index.ts";
-import { memberAgain } from "../../../runtime/membership/voting-memory.ts";
-import { voterIds } from "../account/calls.ts";
-import { kitSecrets } from "../account/kits/secrets.ts";
-import { seedOf } from "../account/kits/words.ts";
-import { switchNotes, switchesNotYetAt } from "../account/recovery-set/relay-switches.ts";
-import { idsOf, requireNames } from "../account/sharing.ts";
-import { connectClient } from "../network/connect.ts";
-import { readAddress } from "../transport/pasted.ts";
-import { joinWith } from "../folder/create.ts";
-import type { Admission, JoiningFolder } from "../folder/create.ts";
-import { defaultTime } from "../folder/options.ts";
-import { platformOf } from "../folder/platform.ts";
-import { revoked, withKitView } from "./look-up.ts";
-import type { KitView } from "./look-up.ts";
-import { noLogsError } from "./relay-visit.ts";
-import type { VisitOptions } from "./relay-visit.ts";
-import { saveSeed } from "../disk/kit-seed.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import type { ProtocolErrorReason } from "../../../../dsl/errors/errors.ts";
+import { recoveringRoster } from "../../../../protocols/recovery/account.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { publicSide } from "../../../../runtime/index.ts";
+import type { AccountRoster, Device, TimeSource } from "../../../../runtime/index.ts";
+import { memberAgain } from "../../../../runtime/membership/voting-memory.ts";
+import { voterIds } from "../../account/calls.ts";
+import { kitSecrets } from "../paper/secrets.ts";
+import { seedOf } from "../paper/words.ts";
+import { switchNotes, switchesNotYetAt } from "../../account/recovery-set/relay-switches.ts";
+import { idsOf, requireNames } from "../../account/sharing.ts";
+import { connectClient } from "../../network/connect.ts";
+import { readAddress } from "../../transport/pasted.ts";
+import { joinWith } from "../../folder/create.ts";
+import type { Admission, JoiningFolder } from "../../folder/create.ts";
+import { defaultTime } from "../../folder/options.ts";
+import { platformOf } from "../../folder/platform.ts";
+import { revoked, withKitView } from "../reading/look-up.ts";
+import type { KitView } from "../reading/look-up.ts";
+import { noLogsError } from "../reading/relay-visit.ts";
+import type { VisitOptions } from "../reading/relay-visit.ts";
+import { saveSeed } from "./seed.ts";
 
 /** What `recoverAccount` needs. @tier everyday */
 export interface KitWords {
