@@ -119,6 +119,11 @@ export class SimulatedDisk implements Files {
     return this.#node(path).bytes.slice();
   }
 
+  readRange(path: string, from: number, to: number): Uint8Array {
+    this.#requirePower();
+    return this.#node(path).bytes.slice(from, to);
+  }
+
   create(path: string, bytes: Uint8Array): void {
     this.#requireSpace();
     if (this.#names.has(path)) throw new Error(`EEXIST: ${path}`);

@@ -37,6 +37,7 @@ export class DeviceDisk {
       makeFolder: (path) => folder(path).makeFolder(),
       list: (path) => folder(path).list(path),
       read: (path) => folder(posix.dirname(path)).read(path),
+      readRange: (path, from, to) => folder(posix.dirname(path)).readRange(path, from, to),
       create: (path, bytes) => writable(path, "create").create(path, bytes),
       append: (path, bytes) => writable(path, "append").append(path, bytes),
       sync: (path) => writable(path, "sync").sync(path),
