@@ -60,8 +60,8 @@ export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
 
 /** Returns the members among the participants. `openSession` reports the others. */
 function membersAmong(participants: Participants, ledger: Ledger): readonly string[] {
-  const players = Object.values(participants).flat();
-  return ledger.state.constitution.members.map(({ id }) => id).filter((id) => players.includes(id));
+  const players = new Set(Object.values(participants).flat());
+  return ledger.state.constitution.members.map(({ id }) => id).filter((id) => players.has(id));
 }
 
 /** Returns the participants that have a sealed step, and of which the ledger has no sealing key. */
