@@ -284,7 +284,7 @@ export class Home {
    * Whether these words would recover everything now. It opens what the relay holds for them, and posts deleted documents again.
    *
    * @throws ProtocolError `InvalidInput` for a wrong word or checksum, or the words of another account; `InvalidState`
-   *   if the relay is unreachable
+   *   if the relay is unreachable; `Aborted` if the account keeps changing meanwhile
    */
   async checkKit(
     words: string | readonly string[],

@@ -38,8 +38,8 @@ export interface KitWords {
  * The device stores the words, protected like its keys, until that has ended. If it fails, call this again with the same folder and name.
  *
  * @param id a name that the account has never used
- * @throws ProtocolError `InvalidInput` for a wrong word, checksum or name; `NotAdmitted` if the relay does not know the
- *   kit, or it was revoked; `InvalidState` if the folder has an account, or the relay is unreachable
+ * @throws ProtocolError `InvalidInput` for wrong words, a used name or a wrong `lost`; `NotAdmitted` if the relay does not know the
+ *   kit, or it was revoked; `InvalidState` if the folder has an account, or the relay is unreachable or refuses the token
  * @tier everyday
  */
 export async function recoverAccount(
