@@ -126,15 +126,7 @@ function byLengthAndBytes(left: Uint8Array, right: Uint8Array): number {
   return (left[at] ?? 0) - (right[at] ?? 0);
 }
 
-const SHORT_ASCII = /^[ -~]{0,64}$/;
-
 function encodeText(text: string): Uint8Array {
-  // Most texts are short names, for which a call of `TextEncoder` costs far more than the copy.
-  if (SHORT_ASCII.test(text)) {
-    const bytes = new Uint8Array(text.length);
-    for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
-    return bytes;
-  }
   // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
   if (/\p{Surrogate}/u.test(text)) throw unencodableError("text with half of a surrogate pair");
   return utf8.encode(text);
