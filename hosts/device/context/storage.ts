@@ -91,8 +91,9 @@ export interface Storage {
   /**
    * Updates the account record. If the relay URL changes, the old relay is added to `formerRelays`,
    * except on a guardian.
+   * @param isCopied false if its documents were not copied to the new relay
    */
-  readonly save: (change: Partial<AccountRecord>) => void;
+  readonly save: (change: Partial<AccountRecord>, isCopied?: boolean) => void;
 }
 
 /**
@@ -223,16 +224,21 @@ function loadStorage(
   const secrets = new SecretFiles(store, marks, device);
   const lastRestore = new LastRestore({ store, secrets, random, onError });
   const parts = { disk, store, device, ledger, marks, formerRelays, switches };
-  const { place } = account;
-  // Switch relays, without copying documents. An account's first relay gets a new channel key.
-  if (url !== undefined && url !== place?.url) {
-    if (place !== undefined) addSwitch(parts, place.url, options.time.epoch());
-    save(
-      { place: { ...(place ?? { channelKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } },
-      false,
-    );
-  }
+  if (url !== undefined) switchRelay(options, { ...parts, saved, save }, url);
   return { ...parts, secrets, lastRestore, setPassphrase, isWhole, saved, save };
+}
+
+/** Stores another relay's URL, without copying documents. An account's first relay gets a new channel key. */
+function switchRelay(
+  options: HomeOptions,
+  storage: Pick<Storage, "switches" | "ledger" | "device" | "saved" | "save">,
+  url: string,
+): void {
+  const { place } = storage.saved();
+  if (url === place?.url) return;
+  if (place !== undefined) addSwitch(storage, place.url, options.time.epoch());
+  const secret = place ?? { channelKey: platformOf(options).random(CHANNEL_KEY_BYTES), left: 0 };
+  storage.save({ place: { ...secret, url } }, false);
 }
 
 async function changePassphrase(
