@@ -61,7 +61,8 @@ export function isSameDescription(a: PackageDescription, b: PackageDescription):
     a.commitments.length === b.commitments.length &&
     a.commitments.every((one, at) => equalBytes(one, b.commitments[at] ?? new Uint8Array())) &&
     a.keyset === b.keyset &&
-    a.members.join(" ") === b.members.join(" ")
+    a.members.length === b.members.length &&
+    a.members.every((one, at) => one === b.members[at])
   );
 }
 
