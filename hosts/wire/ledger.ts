@@ -12,7 +12,6 @@ import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
 import type { OpenedSession } from "../../runtime/event/session.ts";
 import { FixedLedger } from "../../runtime/ledger/fixed.ts";
-import { assumeCurrentFormat } from "../../runtime/ledger/format-support.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
 import { obsoleteSessions } from "../../runtime/ledger/obsolete-segments.ts";
 import { fixSealingKeys } from "../../runtime/session/parties/sealing.ts";
@@ -66,12 +65,10 @@ export class PartyLedger {
   constructor(parties: readonly Party[], self: string, store?: WriteEvents) {
     this.#parties = parties;
     this.#self = self;
-    this.ledger = assumeCurrentFormat(
-      new FixedLedger(rosterOf(parties), (events) => {
-        store?.(events);
-        for (const event of events) this.#add(event);
-      }),
-    );
+    this.ledger = new FixedLedger(rosterOf(parties), (events) => {
+      store?.(events);
+      for (const event of events) this.#add(event);
+    });
     fixSealingKeys(this.ledger, parties);
   }
 

@@ -23,6 +23,8 @@ import { notStoredError } from "./unstored.ts";
 export class FixedLedger implements Ledger {
   readonly account: string;
   readonly state: FixedState;
+  /** Parties compare their versions when they connect. */
+  readonly assumesCurrentFormat: boolean = true;
   /** The ids of recently dropped sessions, whose events are refused. */
   expired: ReadonlySet<string> = new Set();
   /**

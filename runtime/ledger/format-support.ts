@@ -32,17 +32,9 @@ export const OLDEST_RELEASE = 5;
 /** Epochs to wait for the advertisement of a device that may have just been upgraded, or be connecting. */
 export const UPGRADE_WAIT = 30;
 
-const singleProcessLedgers = new WeakSet<Ledger>();
-
-/** Declares that every device of the ledger's account runs in this process, so that none needs to advertise. */
-export function assumeCurrentFormat<Replica extends Ledger>(ledger: Replica): Replica {
-  singleProcessLedgers.add(ledger);
-  return ledger;
-}
-
 /** A recovery kit runs no code of its own, so it holds no upgrade back. */
 function isAlwaysCurrent(ledger: Ledger, device: string): boolean {
-  return singleProcessLedgers.has(ledger) || isKitId(ledger.state.constitution, device);
+  return ledger.assumesCurrentFormat === true || isKitId(ledger.state.constitution, device);
 }
 
 /** The newest format that the device has advertised to this replica; 1 if it has advertised none. */

@@ -25,6 +25,8 @@ export interface Ledger {
   readonly state: AccountView;
   /** The highest epoch of any admitted event; 0 for an empty ledger. */
   readonly epoch: number;
+  /** @internal True if no member needs to advertise its format, as when all run in this process. */
+  readonly assumesCurrentFormat?: boolean;
   /**
    * Appends the bytes of a signed event if they pass admission. Invalid input is reported in the
    * result, not thrown.

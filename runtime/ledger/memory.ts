@@ -52,6 +52,7 @@ export class MemoryLedger implements Ledger {
   syncDeferred: (() => void) | undefined;
   protected readonly index: EventIndex;
   #guard: WriteGuard | undefined;
+  #assumesCurrentFormat = false;
   readonly #store: WriteEvents | undefined;
   readonly #topics = new EventTopics();
   readonly #peers = new Set<Peer>();
@@ -115,6 +116,17 @@ export class MemoryLedger implements Ledger {
    */
   hasExpired(id: string): boolean {
     return this.history.expiredIds.has(id) || this.history.expired.has(id);
+  }
+
+  /** @internal */
+  get assumesCurrentFormat(): boolean {
+    return this.#assumesCurrentFormat;
+  }
+
+  /** @internal Declares that every device of the account runs in this process. */
+  assumeCurrentFormat(): this {
+    this.#assumesCurrentFormat = true;
+    return this;
   }
 
   /** @internal */

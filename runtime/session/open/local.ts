@@ -6,7 +6,6 @@ import { accountRoster } from "../../account/authority.ts";
 import { systemEntropy } from "../../crypto/system-entropy.ts";
 import { CONTINUED } from "../../event/continued.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
-import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
 import { obsoleteSessions } from "../../ledger/obsolete-segments.ts";
 import { leafOf } from "../../ledger/snapshot.ts";
@@ -29,7 +28,7 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
   const time = wallClock({ epochMs: 1000 });
   const agents = devices.map((device) => ({
     device,
-    ledger: assumeCurrentFormat(new MemoryLedger(roster)),
+    ledger: new MemoryLedger(roster).assumeCurrentFormat(),
     time,
   }));
   agents.forEach((one, index) => {

@@ -10,7 +10,6 @@ import { fixSealingKeys } from "../../session/parties/sealing.ts";
 import type { PrivateRoster } from "./parties.ts";
 import type { SimulatedRole } from "./role.ts";
 import type { SimulatedTimeSource } from "./scheduler.ts";
-import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 
 const ACCOUNT_LEDGER = "ledger";
 
@@ -45,7 +44,7 @@ export class SimulatedDevice {
     this.time = time;
     this.disk = disk;
     this.#roster = roster;
-    this.#ledger = assumeCurrentFormat(this.#open(ACCOUNT_LEDGER, roster));
+    this.#ledger = this.#open(ACCOUNT_LEDGER, roster);
   }
 
   get id(): string {
@@ -78,11 +77,10 @@ export class SimulatedDevice {
    * it restarts.
    */
   openPrivateLedger(session: string, { roster, parties }: PrivateRoster): void {
-    const ledger = assumeCurrentFormat(
+    const ledger =
       this.#state === "off"
-        ? new MemoryLedger(roster)
-        : this.#open(session, roster, this.#private.get(session)?.ledger),
-    );
+        ? new MemoryLedger(roster).assumeCurrentFormat()
+        : this.#open(session, roster, this.#private.get(session)?.ledger);
     fixSealingKeys(ledger, parties);
     this.#private.set(session, { roster, parties, ledger });
   }
@@ -134,7 +132,7 @@ export class SimulatedDevice {
   restart(): void {
     if (this.#state !== "off") return;
     this.disk?.reboot();
-    this.#ledger = assumeCurrentFormat(this.#open(ACCOUNT_LEDGER, this.#roster, this.#ledger));
+    this.#ledger = this.#open(ACCOUNT_LEDGER, this.#roster, this.#ledger);
     this.#state = "on";
     for (const [session, between] of this.#private) this.openPrivateLedger(session, between);
     for (const role of this.roles) role.begin();
@@ -146,9 +144,12 @@ export class SimulatedDevice {
    */
   #open(folder: string, roster: AccountRoster, before?: MemoryLedger): MemoryLedger {
     if (this.disk !== undefined) {
-      return openFolder(this.disk, folder, { roster, device: this.id }).ledger;
+      return openFolder(this.disk, folder, {
+        roster,
+        device: this.id,
+      }).ledger.assumeCurrentFormat();
     }
-    const ledger = new MemoryLedger(roster);
+    const ledger = new MemoryLedger(roster).assumeCurrentFormat();
     for (const session of before?.sessions() ?? []) {
       for (const { bytes } of before?.events({ session }) ?? []) ledger.restore(bytes);
     }

@@ -13,7 +13,6 @@ import {
   virtualClock,
 } from "../../../runtime/index.ts";
 import type { AgentOptions, Orphan, SessionRun, SignedEvent } from "../../../runtime/index.ts";
-import { assumeCurrentFormat } from "../../../runtime/ledger/format-support.ts";
 import { roleSecretName } from "../../../runtime/session/journal/secret.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { hear, protocolOf, say, scriptOf } from "../scripts.ts";
@@ -73,7 +72,7 @@ function twoDevices() {
   const [near, far] = devices.map((device) => ({
     device,
     time,
-    ledger: assumeCurrentFormat(new MemoryLedger(roster)),
+    ledger: new MemoryLedger(roster).assumeCurrentFormat(),
   }));
   if (near === undefined || far === undefined) throw new TypeError("two devices");
   return { near, far, time };
