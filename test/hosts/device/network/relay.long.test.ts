@@ -25,7 +25,6 @@ import { clientOf, relayWith } from "../../relay/harness.ts";
 import { atOnce } from "../../../../runtime/platform/files.ts";
 import type { Device } from "../../../../runtime/index.ts";
 import { idleClock } from "../../../idle-clock.ts";
-import { deviceOf } from "../parts.ts";
 
 const devices = Object.fromEntries(
   ["alice", "bob", "carol"].map((id) => {
