@@ -57,7 +57,7 @@ export type { Format0Evaluation } from "./disk/format0-derivation.ts";
 export { keptDevice } from "./disk/kept-device.ts";
 export { KeyStore } from "./disk/key-store.ts";
 export type { KeyStoreOptions } from "./disk/key-store.ts";
-export type { PendingWork } from "./account/reconcile.ts";
+export type { PendingWork } from "./account/follow-up.ts";
 export type { AccountStatus, KeyStatus, RecoveryStatus } from "./account/status.ts";
 export { contact, readCard } from "./contacts/card.ts";
 export type { Contact } from "./contacts/card.ts";

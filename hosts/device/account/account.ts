@@ -9,6 +9,7 @@ import { AccountKeeper, DeviceAgent } from "../../../runtime/index.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
 import { flushMicrotasks } from "../../../runtime/task.ts";
 import { leaveAbandonedCalls } from "./abandoned-calls.ts";
+import { accountReconciler } from "./account-reconciler.ts";
 import type { HomeServices } from "./context.ts";
 import { startRetention } from "./history/retention.ts";
 import { keyContext } from "./key-change/context.ts";
@@ -31,7 +32,7 @@ import { Sponsor } from "./operations/sponsor.ts";
 import { Tickets } from "./operations/tickets.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 import { reportOutdatedMembers } from "./outdated.ts";
-import { ON_MEMBERS } from "./reconcile.ts";
+import { ON_MEMBERS } from "./follow-up.ts";
 import type { Reconciler } from "./reconcile.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { rivalRecovery } from "./recovery/rival.ts";
@@ -64,7 +65,7 @@ interface Operations {
 
 export interface Account extends KeyContext, Operations {
   readonly status: () => Promise<AccountStatus>;
-  /** Begins to answer other devices. It asks for the standing, so the device's other parts must exist. */
+  /** Starts the work that asks for the standing at once, and so needs the device's other parts. */
   readonly start: () => void;
   /** Stops like `close`, but calls that write nothing still work on the restored device. */
   readonly suspend: (reason: ProtocolError) => void;
@@ -115,7 +116,7 @@ export function assembleAccount(
     rival: rivalRecovery(() => [context, operations.recovering.outcomes]),
   });
   signal.addEventListener("abort", () => keeper.close(), { once: true });
-  const reconciler = deviceReconciler.forAccount(signal, standing);
+  const reconciler = accountReconciler(deviceReconciler, { time, stopped: signal, standing });
   const parts = { agent, keeper, shares, keys, reconciler, home, kits, records, standing, signal };
   const context: KeyContext = keyContext({ ...options, ...parts, callsEnded: endingCalls.signal });
   const operations: Operations = operationsOf(context, nonces);

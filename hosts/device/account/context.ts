@@ -13,7 +13,7 @@ import { answerInvitations } from "../../../runtime/session/open/answer-invitati
 import { anySignal } from "../../../runtime/time/signals.ts";
 import type { AccountKeys } from "./keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
-import type { AccountReconciler } from "./reconcile.ts";
+import type { AccountReconciler } from "./account-reconciler.ts";
 import { standingOf } from "./standing.ts";
 import type { DeviceStanding, LocalRecords, OwnRecords } from "./standing.ts";
 import type { KitServices } from "./kit-services.ts";

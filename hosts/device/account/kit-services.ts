@@ -4,7 +4,7 @@ import type { Asking } from "../../../protocols/index.ts";
 import type { Ledger, Member } from "../../../runtime/index.ts";
 import { kitsOf } from "./kit-records.ts";
 import type { Kit, KitAtRelay } from "./kit-records.ts";
-import type { PendingWork } from "./reconcile.ts";
+import type { PendingWork } from "./follow-up.ts";
 
 export interface KitServices {
   /** Starts sealing this device's shares to each kit, and enforcing the kits' cooldowns. */

@@ -10,9 +10,9 @@ import {
 } from "../../../runtime/ledger/format-support.ts";
 import { voterIds } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
-import type { DueWork } from "./reconcile.ts";
+import type { DueWork } from "./follow-up.ts";
 import { idsOf, liveMembers } from "./sharing.ts";
-import { ON_MEMBERS } from "./reconcile.ts";
+import { ON_MEMBERS } from "./follow-up.ts";
 
 /** A requirement that `count` of the `devices` take part. */
 export interface Need {

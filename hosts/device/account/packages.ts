@@ -37,13 +37,13 @@ import { bytes, deviceId, integer, list, record } from "../../../runtime/schema.
 import { encode } from "../../../runtime/value/cbor.ts";
 import { onClose } from "./context.ts";
 import type { AccountContext } from "./context.ts";
-import type { DueWork } from "./reconcile.ts";
+import type { DueWork } from "./follow-up.ts";
 import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 import { isRecoveryKit } from "../../../runtime/account/kit.ts";
 import { neededShares } from "./kit-records.ts";
-import { ON_MEMBERS } from "./reconcile.ts";
+import { ON_MEMBERS } from "./follow-up.ts";
 
 /** The content of a note that records a package dealt to guardians. */
 interface GuardianRecord {
@@ -438,7 +438,7 @@ export class Packages {
       const isUnrecordedByVoters = recordedBy.size > 0 && voters.every((id) => !recordedBy.has(id));
       if (
         mustRecordAsParticipant ||
-        (isLatest && isUnrecordedByVoters && voters.includes(device.id))
+        (isLatest && isUnrecordedByVoters && this.#context.standing().membership === "voter")
       )
         add(shared.id, () =>
           guardianRecords.write(this.#context, { certificate, serial, excluded }),

@@ -15,7 +15,7 @@ import { proposalEventsIn } from "../../../runtime/membership/proceedings.ts";
 import { notAgreed, refusedBy, stillOpen } from "../../../runtime/membership/proposal-notes.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
-import type { PendingWork } from "./reconcile.ts";
+import type { PendingWork } from "./follow-up.ts";
 import { idsOf } from "./sharing.ts";
 
 /**

@@ -9,7 +9,7 @@ import type { Constitution } from "../../../runtime/index.ts";
 import { idsOf } from "./sharing.ts";
 
 /** The part of a standing that follows from the ledger alone. */
-export type Membership = "voter" | "guardian" | "awaiting-recovery" | "removed";
+type Membership = "voter" | "guardian" | "awaiting-recovery" | "removed";
 
 export type Standing = Membership | "restoring" | "left-behind" | "closed";
 
@@ -56,7 +56,7 @@ export interface OwnRecords extends LocalRecords {
   readonly isClosed: boolean;
 }
 
-export type Removal = {
+type Removal = {
   /** The ids of the voters that the removal has left. */
   readonly remaining: readonly string[];
 } & (

@@ -12,7 +12,7 @@ import type { Sharing } from "./options.ts";
 import { pendingRecoveryStart } from "./recovery/admission.ts";
 import { awaitedIn, cooldownEnd, isVetoed, refusalsOf } from "./recovery/progress.ts";
 import type { RecoveryAttempt } from "./recovery-log.ts";
-import type { PendingWork } from "./reconcile.ts";
+import type { PendingWork } from "./follow-up.ts";
 import { abortedBy } from "./session-log.ts";
 import { guardiansOf, withoutFormer } from "./sharing.ts";
 import { lacksShare } from "./key-change/missing-shares.ts";

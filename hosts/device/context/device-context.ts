@@ -1,4 +1,8 @@
-/** What the open device gives each of its parts. A part that needs another one takes it as a further argument. */
+/**
+ * What the open device gives each of its parts. A part that needs another one takes it as a further
+ * argument. The relay's connection and the parts call each other, so a part's constructor only
+ * subscribes: it must not read `relay` or ask for the standing.
+ */
 import type { ProtocolError, ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import type { AccountRoster, TimeSource } from "../../../runtime/index.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";

@@ -4,7 +4,7 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { inSeconds } from "../../wire/seconds.ts";
-import type { PendingWork } from "../account/reconcile.ts";
+import type { PendingWork } from "../account/follow-up.ts";
 import { requireSpace } from "../disk/storage.ts";
 import type { DeviceContext } from "./device-context.ts";
 

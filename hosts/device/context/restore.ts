@@ -2,6 +2,9 @@
  * Recognises that a device runs from a backup, and keeps it read-only until it has caught up. The
  * folder's *stamp* reveals a restore at once: it records a marker file's change time, which no copy
  * preserves. Any other restore shows when a peer sends an event that this device signed and lacks.
+ *
+ * The owner then suspends the account, `sessions/contacts.ts` abandons the sessions with contacts,
+ * and `disk/last-restore.ts` erases the single-use secrets.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";

@@ -7,7 +7,7 @@ import { whenWritten } from "../../../runtime/platform/files.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { Account } from "../account/account.ts";
 import { otherVoters } from "../account/calls.ts";
-import type { PendingWork } from "../account/reconcile.ts";
+import type { PendingWork } from "../account/follow-up.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
 import { throwIfCancelled } from "../folder/folder-mutex.ts";
 import { isRead } from "../network/channel/account-channel.ts";
@@ -30,6 +30,11 @@ export const READING_RELAY: PendingWork = {
 /** An account without a relay has nothing to read. */
 export function hasReadRelay({ relay }: DeviceContext): boolean {
   return relay === undefined || isRead(relay.state());
+}
+
+/** Unlike an unreachable relay, one that is being read is worth waiting for. */
+export function isReadingRelay(open: DeviceContext): boolean {
+  return !hasReadRelay(open) && open.relay?.isConnected() === true;
 }
 
 /** Waits for the condition, the signal, the timeout or `close`. Returns whether the condition holds. */
@@ -145,9 +150,8 @@ async function untilRelayIsRead(
   open: DeviceContext,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const isUnreachable = (): boolean => open.relay?.isConnected() === false;
-  await whileConnecting(open, () => !isUnreachable(), signal);
-  await untilRead(open, () => hasReadRelay(open) || isUnreachable(), signal);
+  await whileConnecting(open, () => open.relay?.isConnected() !== false, signal);
+  await untilRead(open, () => !isReadingRelay(open), signal);
 }
 
 async function whileConnecting(

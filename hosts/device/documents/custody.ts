@@ -8,7 +8,7 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { voterIds } from "../account/calls.ts";
 import type { Leaving } from "../account/context.ts";
-import type { PendingWork } from "../account/reconcile.ts";
+import type { PendingWork } from "../account/follow-up.ts";
 import { SECRETS_SESSION, secretNotes } from "../account/secret-records.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { postFences } from "./fences.ts";

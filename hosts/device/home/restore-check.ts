@@ -39,7 +39,7 @@ export async function ruleOutRestore(open: DeviceContext): Promise<boolean> {
 
 function hasAllEvents({ relay }: DeviceContext): boolean {
   if (relay === undefined) return true;
-  return ["loaded", "empty"].includes(relay.state()) && !relay.accountChannel.isBehind();
+  return !relay.isBehind() && !["locked-out", "incomplete"].includes(relay.state());
 }
 
 /** Events that have expired at the relay can come only from another voter. */

@@ -9,7 +9,7 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
-import type { PendingWork } from "../account/reconcile.ts";
+import type { PendingWork } from "../account/follow-up.ts";
 import { isNewcomer } from "../network/channel/key-forward.ts";
 import type { ChannelNotice } from "../network/channel/notice.ts";
 import type { DeviceContext } from "../context/device-context.ts";
@@ -18,9 +18,9 @@ import { guardiansOf } from "../account/sharing.ts";
 import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
 import { NOT_ADOPTED } from "../account/recovery/outcome.ts";
 import { otherVoters, voterIds } from "../account/calls.ts";
-import { ON_MEMBERS } from "../account/reconcile.ts";
+import { ON_MEMBERS } from "../account/follow-up.ts";
 import { isBeforeRecovery } from "../context/restore.ts";
-import { until } from "../context/waits.ts";
+import { until, isReadingRelay } from "../context/waits.ts";
 import type { DeviceStanding } from "../account/standing.ts";
 
 type RestoreState = Pick<DeviceStanding, "restoring">;
@@ -233,9 +233,9 @@ function reachesVoter({ ledger, device, network }: DeviceContext): boolean {
  * has yet to adopt.
  */
 function cannotCatchUp(open: DeviceContext, { restoring }: RestoreState): boolean {
-  const { relay, ledger, account } = open;
+  const { ledger, account } = open;
   return (
-    relay?.state() !== "loading" &&
+    !isReadingRelay(open) &&
     !(restoring !== undefined && isBeforeRecovery(open)) &&
     lossesIn(ledger).every(({ outcome }) => outcome === undefined) &&
     !account.recovering.outcomes.hasUnadopted()

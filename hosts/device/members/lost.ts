@@ -22,7 +22,7 @@ import { reasonsFor, refusalReasons } from "../../../runtime/membership/proposal
 import { anySignal } from "../../../runtime/time/signals.ts";
 import type { CallOptions } from "../account/calls.ts";
 import { askPolicy, recoveryCooldown } from "../account/policy.ts";
-import type { PendingWork } from "../account/reconcile.ts";
+import type { PendingWork } from "../account/follow-up.ts";
 import { requireVotes } from "../account/outdated.ts";
 import { closedError, whileMember } from "../account/refusal.ts";
 import type { Standing } from "../account/standing.ts";
@@ -30,7 +30,7 @@ import { devicesAhead } from "./left-behind.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { DAY } from "../folder/options.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
-import { ON_MEMBERS } from "../account/reconcile.ts";
+import { ON_MEMBERS } from "../account/follow-up.ts";
 import { awaitRelease, ready, until } from "../context/waits.ts";
 import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";

@@ -1,7 +1,7 @@
 /** How the steps of `moveRelay` wait, and what `status().pending` shows meanwhile. */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
-import type { PendingWork } from "../account/reconcile.ts";
+import type { PendingWork } from "../account/follow-up.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { until } from "../context/waits.ts";
 

@@ -18,8 +18,10 @@ import { postEvent } from "../network/channel/log-mailbox.ts";
 import { RelayChannel } from "../network/channel/relay-channel.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { DAY } from "../folder/options.ts";
-import { addSwitch } from "../context/storage.ts";
+import { addSwitch, unrecordedSwitch } from "../context/storage.ts";
 import { readyAfterReading } from "../context/waits.ts";
+import { ON_MEMBERS } from "../account/follow-up.ts";
+import type { DueWork } from "../account/follow-up.ts";
 
 /** Epochs for which a member keeps trying to reach the relay that it has left. */
 const NOTIFY_FOR = 30 * DAY;
@@ -60,21 +62,40 @@ async function announce(open: DeviceContext): Promise<void> {
   // Read the relay before writing, since that is how a restored disk image learns that it must
   // catch up first.
   await readyAfterReading(open).catch(() => undefined);
-  const unnotified = [...storage.switches.all];
-  const step = (): void => {
-    if (["closed", "restoring", "removed"].includes(open.standing().name)) return;
-    recordSwitches(open);
-    for (const former of unnotified.splice(0))
-      notifyFormerRelay(open, former, new RelayChannel(channelKey, device.random)).catch(
-        () => undefined,
-      );
-    if (open.standing().membership !== "guardian") return;
-    if (voterIds(open).some((id) => heardFrom.has(id) || network.connected.includes(id)))
-      for (const epoch of switchesNotYetAt(ledger, device.id, "met"))
-        switchNotes.write(open, { epoch, stage: "met" });
+  const unnotified = new Set(storage.switches.all);
+  const notify = (former: FormerRelay): Promise<void> => {
+    unnotified.delete(former);
+    const channel = new RelayChannel(channelKey, device.random);
+    return notifyFormerRelay(open, former, channel).catch(() => undefined);
   };
-  open.watch(step);
-  step();
+  const due = (): readonly DueWork[] => {
+    if (
+      unrecordedSwitch(storage) !== undefined ||
+      switchesNotYetAt(ledger, device.id, "arrived").length > 0
+    )
+      return [work("record", async () => recordSwitches(open))];
+    const hasMet =
+      open.standing().membership === "guardian" &&
+      voterIds(open).some((id) => heardFrom.has(id) || network.connected.includes(id));
+    return [
+      ...[...unnotified].map((former) => work(`leave ${former.leftAt}`, () => notify(former))),
+      ...(hasMet ? switchesNotYetAt(ledger, device.id, "met") : []).map((epoch) =>
+        work(`meet ${epoch}`, async () => switchNotes.write(open, { epoch, stage: "met" })),
+      ),
+    ];
+  };
+  open.reconciler.add({
+    kind: "relay",
+    on: ON_MEMBERS,
+    watch: (wake) => open.watch(wake),
+    // The account lists the members that a switch waits for.
+    pending: () => [],
+    due,
+  });
+}
+
+function work(subject: string, run: () => Promise<unknown>): DueWork {
+  return { subject, waitingFor: [], run };
 }
 
 /**

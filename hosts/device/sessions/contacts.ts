@@ -171,7 +171,7 @@ export class Contacts {
       const relays = [...this.#relays.filter((each) => each !== url).slice(-FORMER_RELAYS), url];
       storage.store.save(INBOXES_RECORD, { version: VERSION, relays });
       this.#relays = relays;
-      this.#updateInboxReaders();
+      this.#followStanding();
     }
     const sealingKey = await (this.#sealingKey ??= sealingKeyOf(partySecret(device, "sealing")));
     await storage.disk.settle();
@@ -320,8 +320,8 @@ export class Contacts {
     this.#sessions.load(open.wasRestored);
     this.#isActive = true;
     open.onClose(() => this.#close());
-    open.watch(() => this.#updateInboxReaders());
-    this.#updateInboxReaders();
+    open.watch(() => this.#followStanding());
+    this.#followStanding();
     for (const session of this.#sessions.open.values()) this.#offer(session);
   }
 
@@ -333,16 +333,18 @@ export class Contacts {
   }
 
   /**
-   * Starts or updates one reader per inbox. A restored device instead stops reading and abandons
-   * its sessions, since it must not take messages from the live device or sign a step twice.
+   * A restored device stops reading and abandons its sessions, since it must not take messages from
+   * the live device or sign a step twice.
    */
-  #updateInboxReaders(): void {
+  #followStanding(): void {
     if (this.#openDevice.isClosed) return;
-    if (this.#openDevice.standing().restoring !== undefined) {
-      this.#stopReading().catch(this.#context.onError);
-      for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
-      return;
-    }
+    if (this.#openDevice.standing().restoring === undefined) return this.#updateInboxReaders();
+    this.#stopReading().catch(this.#context.onError);
+    for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
+  }
+
+  /** Starts or updates one reader per inbox. */
+  #updateInboxReaders(): void {
     void this.#sessions.retryKept();
     this.#recordCard();
     const { relay } = this.#openDevice;

@@ -19,7 +19,7 @@ import type { AgedAccount } from "./aged-accounts.ts";
 import { cpuMs } from "./devices.ts";
 
 /** Milliseconds, by method. */
-export type Figures = Map<string, number>;
+type Figures = Map<string, number>;
 
 const OPENINGS = 5;
 const BYTES = Uint8Array.of(1, 2, 3);
@@ -176,7 +176,7 @@ async function lastResorts(account: AgedAccount): Promise<Figures> {
   return new Map([...lost.figures, ["adopt", bench.figures.get("adopt") ?? NaN]]);
 }
 
-export async function methodFigures(account: AgedAccount): Promise<Figures> {
+async function methodFigures(account: AgedAccount): Promise<Figures> {
   const bench = await opened(account);
   await everydayCalls(bench, account.words);
   await sessionCalls(bench);

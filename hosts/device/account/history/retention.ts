@@ -26,9 +26,9 @@ import { integer, record } from "../../../../runtime/schema.ts";
 import { epochsOfDuration } from "../../../../runtime/time/durations.ts";
 import { voterIds } from "../calls.ts";
 import { onClose, onlineMembers, type AccountContext } from "../context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { keptByAccount } from "./keep.ts";
-import { ON_VOTERS } from "../reconcile.ts";
+import { ON_VOTERS } from "../follow-up.ts";
 
 const HOUR = 3600;
 const DAY = 86_400;

@@ -22,7 +22,7 @@ import { anySignal } from "../../../../runtime/time/signals.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { askWhileWanted } from "../asking.ts";
 import { askPolicy } from "../policy.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { guardiansOf, idsOf, isSameSet, isSameSharing, sharingOf } from "../sharing.ts";
 import { ROUND_TRIP, generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
@@ -31,7 +31,7 @@ import { answersTo, ownAnswer, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing } from "./targets.ts";
 import { isRecoveryKit } from "../../../../runtime/account/kit.ts";
-import { ON_VOTERS } from "../reconcile.ts";
+import { ON_VOTERS } from "../follow-up.ts";
 
 export class Consent {
   readonly #context: KeyContext;

@@ -7,7 +7,7 @@ import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { boolean, bytes, record } from "../../../../runtime/schema.ts";
 import type { KeyContext } from "./context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 
 interface ShareReport {
   readonly packageHash: Uint8Array;

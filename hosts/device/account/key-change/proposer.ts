@@ -5,7 +5,7 @@
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";
 import { declineIfImpersonated, onlineMembers } from "../context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { idsOf } from "../sharing.ts";
 import { ROUND_TRIP, takesLock } from "./context.ts";
 import type { KeyContext } from "./context.ts";
@@ -17,7 +17,7 @@ import type { Draft, ProposalOptions } from "./planning.ts";
 import { respondAndResume } from "./resume.ts";
 import type { KeepRunning } from "./resume.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 export class Proposer {
   readonly #context: KeyContext;

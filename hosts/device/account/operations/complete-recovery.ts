@@ -22,11 +22,11 @@ import type { Sharing } from "../options.ts";
 import type { GuardianPackage } from "../packages.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
-import type { DueWork, PendingWork } from "../reconcile.ts";
+import type { DueWork, PendingWork } from "../follow-up.ts";
 import { authorsOf } from "../session-log.ts";
 import { idsOf } from "../sharing.ts";
 import { whileMember } from "../refusal.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 /**
  * The kinds of background work that complete a recovery: fetching keys, resharing them among the

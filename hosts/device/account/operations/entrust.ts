@@ -33,7 +33,7 @@ import type { Proposer } from "../key-change/proposer.ts";
 import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, dealersFor } from "../key-change/targets.ts";
 import type { Sharing } from "../options.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { authorsOf } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";
 import {
@@ -48,7 +48,7 @@ import { sourceShare } from "./device-dealing.ts";
 import { postpone, postponedGuardians } from "../key-change/postponed.ts";
 import { openedStep } from "../../../../runtime/event/record.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 /** Epochs without progress after which a device restarts its own automatic dealing. */
 const RESTART_AFTER = 2 * WEEK;

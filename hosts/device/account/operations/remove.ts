@@ -14,11 +14,11 @@ import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, dealersFor, leadersAmong } from "../key-change/targets.ts";
 import { recordForcedThreshold } from "../lowered-threshold.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { idsOf } from "../sharing.ts";
 import type { DeviceDealing } from "./device-dealing.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 export class Removals {
   readonly #context: KeyContext;

@@ -9,7 +9,7 @@ import { anySignal } from "../../../../runtime/time/signals.ts";
 import { voterIds } from "../calls.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { DataKeys } from "../secrets/data-keys.ts";
 import type { DataKey, KeyKind } from "../secrets/data-keys.ts";
 import { EscrowSteps } from "../secrets/escrow-steps.ts";
@@ -24,7 +24,7 @@ import {
 import { requireStanding } from "../refusal.ts";
 import { guardiansOf } from "../sharing.ts";
 import { kitsOf } from "../kit-records.ts";
-import { ON_VOTERS } from "../reconcile.ts";
+import { ON_VOTERS } from "../follow-up.ts";
 
 /**
  * Epochs that the other devices wait for the first online device to rotate the data key. Two new

@@ -16,7 +16,7 @@ import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { findOnline, noQuorumError } from "../helpers.ts";
 import { MEMBER, requireStanding, whileMember } from "../refusal.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 /** Options of `Home.issueTicket`. @tier everyday */
 export interface TicketOptions extends CallOptions {

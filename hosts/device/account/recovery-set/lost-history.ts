@@ -47,11 +47,11 @@ import { voterIds } from "../calls.ts";
 import { onClose } from "../context.ts";
 import { MAX_SKEW } from "../../../../protocols/locking/rules.ts";
 import type { AccountContext } from "../context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { secretNotes } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
-import { ON_VOTERS } from "../reconcile.ts";
+import { ON_VOTERS } from "../follow-up.ts";
 
 /** The device that writes a note, with its ledger and clock. */
 type Author = Pick<AccountContext, "ledger" | "device" | "time">;

@@ -26,14 +26,14 @@ import { onClose, onlineMembers } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { thresholdNotes } from "../lowered-threshold.ts";
 import type { GuardianPackage, Packages } from "../packages.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { secretNotes } from "../secret-records.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
 import { pendingSwitches, separatedSince } from "./relay-switches.ts";
 import { kitConsents, kitMembers } from "../kit-records.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 /**
  * One record of the recovery set, with the devices that signed it (`authors`) and the members that
@@ -253,11 +253,12 @@ export class RecoverySet {
    * one, and a device copies those that no current device has signed or copied.
    */
   #recordsToCopy(): readonly SignedEvent[] {
-    const { ledger, device } = this.#context;
+    const { device } = this.#context;
+    const { membership } = this.#context.standing();
     const voters = voterIds(this.#context);
     const needsDeviceCopy = ({ authors, keepers }: Entry): boolean =>
-      voters.includes(device.id) && voters.every((id) => !authors.has(id) && !keepers.has(id));
-    const isGuardian = guardiansOf(ledger).includes(device.id);
+      membership === "voter" && voters.every((id) => !authors.has(id) && !keepers.has(id));
+    const isGuardian = membership === "guardian";
     return this.#entries()
       .filter((entry) => (isGuardian ? !entry.keepers.has(device.id) : needsDeviceCopy(entry)))
       .map(({ note }) => note);

@@ -13,7 +13,7 @@ import type { Note, NoteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, oneOf, record } from "../../../../runtime/schema.ts";
 import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { guardiansOf, idsOf, liveMembers } from "../sharing.ts";
 
 export interface RelaySwitch {

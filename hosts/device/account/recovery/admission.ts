@@ -13,11 +13,11 @@ import { changedBack } from "../../../../runtime/membership/by-hand.ts";
 import type { AccountRoster, Ledger } from "../../../../runtime/index.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { DueWork, PendingWork } from "../reconcile.ts";
+import type { DueWork, PendingWork } from "../follow-up.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { REPEAT_WITH_KIT } from "../advice.ts";
 import { kitMembers } from "../kit-records.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 /**
  * The name of the marker that a guardian stores while it admits a recovery's new device. It holds

@@ -21,7 +21,7 @@ import { changedBack } from "../../../../runtime/membership/by-hand.ts";
 import type { AccountRoster, Constitution } from "../../../../runtime/index.ts";
 import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork } from "../follow-up.ts";
 import { beforeAdopting } from "../recovery-set/lost-history.ts";
 import { WORDS_STOLEN } from "../advice.ts";
 import { REJOIN } from "../refusal.ts";
@@ -31,7 +31,7 @@ import { keepSealedShares } from "../kit-records.ts";
 import { rosterAfter } from "../recovery-log.ts";
 import type { RecoveryAttempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
-import { ON_MEMBERS } from "../reconcile.ts";
+import { ON_MEMBERS } from "../follow-up.ts";
 
 /** Epochs to let a committed session write its end records before the roster changes. */
 const WIND_DOWN_EPOCHS = 3;
@@ -207,6 +207,7 @@ export class RecoveryOutcomes {
       )
     )
       return undefined;
+    // A kit's new device first takes the keys. `KitRecovery` then erases the seed, and wakes this work.
     if (this.#context.kits.hasSeed()) return undefined;
     const admissionBase = this.#baseIfJustAdmitted(attempt);
     if (admissionBase !== undefined && (recoveries.isByKit(attempt) || this.#hasTakenPart(attempt)))

@@ -8,13 +8,13 @@ import { membersOf } from "../../../../runtime/event/session.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { askWhileWanted } from "../../account/asking.ts";
 import type { KeyContext } from "../../account/key-change/context.ts";
-import type { DueWork } from "../../account/reconcile.ts";
+import type { DueWork } from "../../account/follow-up.ts";
 import type { RecoveryAttempt } from "../../account/recovery-log.ts";
 import { confirmRecovery } from "../../account/recovery/release.ts";
 import { abortedBy } from "../../account/session-log.ts";
 import { kitVerdicts } from "../../account/kit-records.ts";
 import type { KitVerdict } from "../../account/kit-records.ts";
-import { ON_MEMBERS } from "../../account/reconcile.ts";
+import { ON_MEMBERS } from "../../account/follow-up.ts";
 
 export class KitCooldowns {
   readonly #context: KeyContext;

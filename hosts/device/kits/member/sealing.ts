@@ -10,7 +10,7 @@ import { onClose } from "../../account/context.ts";
 import type { KeyContext } from "../../account/key-change/context.ts";
 import { ableHolders } from "../../account/key-change/targets.ts";
 import { askToEntrust } from "./consent.ts";
-import type { DueWork } from "../../account/reconcile.ts";
+import type { DueWork } from "../../account/follow-up.ts";
 import { sealTo } from "../../account/secrets/recipients.ts";
 import { idsOf, lineageOf } from "../../account/sharing.ts";
 import {
@@ -23,7 +23,7 @@ import {
   sealedShares,
 } from "../../account/kit-records.ts";
 import type { Kit } from "../../account/kit-records.ts";
-import { ON_VOTERS } from "../../account/reconcile.ts";
+import { ON_VOTERS } from "../../account/follow-up.ts";
 
 export class KitSealing {
   readonly #context: KeyContext;

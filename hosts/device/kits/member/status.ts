@@ -5,7 +5,7 @@ import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import type { KeyContext } from "../../account/key-change/context.ts";
 import { dueSharing, isStranded } from "../../account/key-change/targets.ts";
-import type { PendingWork } from "../../account/reconcile.ts";
+import type { PendingWork } from "../../account/follow-up.ts";
 import { readRecords } from "../../account/secret-records.ts";
 import type { DataKeys } from "../../account/secrets/data-keys.ts";
 import { idsOf, isSameSharing } from "../../account/sharing.ts";
@@ -17,7 +17,6 @@ import {
   kitsOf,
   neededShares,
 } from "../../account/kit-records.ts";
-import { voterIds } from "../../account/calls.ts";
 import type { KitStatus, KitsReport } from "../../account/kit-services.ts";
 
 const OBSTACLES = {
@@ -41,7 +40,7 @@ export async function reportKits(context: KeyContext, dataKeys: DataKeys): Promi
     if (state === "stored") keysets.push(...sealedKeysets(context, id));
     const errors = state === "stored" ? unsealable(context, id) : [OBSTACLES[state]];
     // Only voters post to the relay.
-    if (state === "unsent" && !voterIds(context).includes(context.device.id)) continue;
+    if (state === "unsent" && context.standing().membership !== "voter") continue;
     pending.push(...errors.map((error) => ({ kind: "kit", subject: id, waitingFor: [], error })));
   }
   return { kits, keysets, pending };

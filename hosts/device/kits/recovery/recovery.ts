@@ -24,10 +24,10 @@ import { KitSponsor } from "./sponsor.ts";
 import { eraseSeed, hasSeed, loadSeed, saveSeed } from "./seed.ts";
 import type { StoredSeed } from "./seed.ts";
 import { backoff } from "../../../../runtime/time/backoff.ts";
-import type { DueWork } from "../../account/reconcile.ts";
+import type { DueWork } from "../../account/follow-up.ts";
 import { isIssued, issuedKits } from "../../account/kit-records.ts";
 import { switchesNotYetAt } from "../../account/recovery-set/relay-switches.ts";
-import { ON_MEMBERS } from "../../account/reconcile.ts";
+import { ON_MEMBERS } from "../../account/follow-up.ts";
 import { hasReadRelay, until, untilRead } from "../../context/waits.ts";
 import { isConnectionError } from "../../transport/relay-errors.ts";
 import { takeKeys } from "./take-keys.ts";
@@ -52,6 +52,9 @@ const EXPIRED = {
   what: "it has expired, since this device was not online in the two weeks after the cooldown",
 } as const;
 type Failure = Pick<ProtocolError, "reason" | "what">;
+
+/** How one run of the kit's roles has ended. After `stalled`, they are resumed. */
+type Ending = "over" | "stalled" | Failure;
 
 /** A restart finds `unopened` or `open`, by whether the stored seed names a session. */
 type State =
@@ -127,8 +130,8 @@ export class KitRecovery {
   async #run(): Promise<void> {
     const stop = new AbortController();
     try {
-      const failure = await this.#play(anySignal([stop.signal, this.#open.closing]));
-      if (failure !== "stalled" && !this.isOver()) this.#fail(failure ?? CHANGED);
+      const ending = await this.#play(anySignal([stop.signal, this.#open.closing]));
+      if (typeof ending !== "string" && !this.isOver()) this.#fail(ending);
     } catch (error) {
       if (!(error instanceof ProtocolError) || error.code !== "NotAdmitted") throw error;
       if (!this.isOver()) this.#fail(error, error.todo);
@@ -138,11 +141,11 @@ export class KitRecovery {
     if (!this.isOver()) return this.#run();
   }
 
-  /** Runs the kit's roles, and returns the cause if they have failed. */
-  async #play(off: AbortSignal): Promise<Failure | "stalled" | undefined> {
+  /** Runs the kit's roles. */
+  async #play(off: AbortSignal): Promise<Ending> {
     const open = this.#open;
     const id = await this.#visit((view) => this.#finishIfCommitted(view).then(() => view.id));
-    if (this.isOver()) return undefined;
+    if (this.isOver()) return "over";
     await untilRead(open, () => hasReadRelay(open), undefined, Infinity);
     open.requireOpen();
     this.#warnOfOtherRelay();
@@ -173,11 +176,8 @@ export class KitRecovery {
     return run;
   }
 
-  /** Waits for the roles and their commit, and returns the cause if they have failed. */
-  async #awaitEnd(
-    run: SessionRun<unknown>,
-    epochs: number,
-  ): Promise<Failure | "stalled" | undefined> {
+  /** Waits for the roles and their commit. */
+  async #awaitEnd(run: SessionRun<unknown>, epochs: number): Promise<Ending> {
     const open = this.#open;
     let outcome: PromiseSettledResult<unknown> | undefined;
     void Promise.allSettled([run.result])
@@ -194,9 +194,10 @@ export class KitRecovery {
     await until(open, () => outcome !== undefined, WIND_DOWN);
     open.requireOpen();
     if (!this.isOver()) await this.#visit((view) => this.#finishIfCommitted(view));
+    if (this.isOver()) return "over";
     if (open.time.epoch() >= (run.session.expires ?? Infinity)) return EXPIRED;
     const cause: unknown = outcome?.status === "rejected" ? outcome.reason : undefined;
-    return refusal ?? (cause instanceof ProtocolError ? cause : undefined);
+    return refusal ?? (cause instanceof ProtocolError ? cause : CHANGED);
   }
 
   async #beginCommit(sponsor: KitSponsor, attempt: RecoveryAttempt | undefined): Promise<Verdict> {
@@ -266,6 +267,7 @@ export class KitRecovery {
     relay?.accountChannel.storedSets.flush();
   }
 
+  /** Without the seed, `RecoveryOutcomes` adopts the recovery or undoes the admission. */
   #end(): void {
     const open = this.#open;
     open.requireOpen();

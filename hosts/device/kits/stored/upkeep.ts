@@ -14,7 +14,7 @@ import { KITS_SESSION, issuedKits, kitsOf } from "../../account/kit-records.ts";
 import type { Kit, KitAtRelay } from "../../account/kit-records.ts";
 import { SUCCESSION_LOG, encodeLink, follow, isVoted, linksFrom, readLink } from "./succession.ts";
 import type { SuccessionLink } from "./succession.ts";
-import type { DueWork } from "../../account/reconcile.ts";
+import type { DueWork } from "../../account/follow-up.ts";
 import { beforeAdmission } from "../../account/recovery/admission.ts";
 import { idsOf, lineageOf } from "../../account/sharing.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
@@ -25,7 +25,7 @@ import type { DeviceContext } from "../../context/device-context.ts";
 import { DAY } from "../../folder/options.ts";
 import { CARD_LOG, sealChannelKeys } from "./card-log.ts";
 import { PermanentLog } from "./permanent-log.ts";
-import { ON_MEMBERS } from "../../account/reconcile.ts";
+import { ON_MEMBERS } from "../../account/follow-up.ts";
 
 /** What the device last saw at the relay, so that a kit also counts while it is offline. */
 interface LastSeen {
@@ -53,8 +53,6 @@ interface Missing {
 }
 
 export class KitUpkeep {
-  /** True if the relay has all that this device can post. */
-  isIdle = false;
   readonly #open: DeviceContext;
   readonly #documents: DocumentCustody;
   readonly #lastSeen: PositionStore<LastSeen>;
@@ -75,11 +73,7 @@ export class KitUpkeep {
       watch: (wake) => open.watch(wake),
       // `reportKits` lists this work for each kit.
       pending: () => [],
-      due: () => {
-        const due = this.#due();
-        this.isIdle = due?.length === 0;
-        return due ?? [];
-      },
+      due: () => this.#due() ?? [],
       dueAt: () => [(this.#lastSeen.load()?.rereadAt ?? Infinity) + DAY],
     });
     const stop = open.ledger.subscribe(() => open.notify(), { session: KITS_SESSION });
@@ -87,6 +81,11 @@ export class KitUpkeep {
       stop();
       this.#closeLogs();
     });
+  }
+
+  /** True if the relay has all that this device can post. */
+  get isIdle(): boolean {
+    return this.#due()?.length === 0;
   }
 
   /** Returns true if the succession at the relay shows the kit's removal, or can never lead to it. */

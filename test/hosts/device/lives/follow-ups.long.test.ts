@@ -1,7 +1,7 @@
 /** Tests the invariants themselves: without any one follow-up of the reconciler, a life must fail. */
 import { afterEach, expect, it, vi } from "vitest";
 import { Reconciler } from "../../../../hosts/device/account/reconcile.ts";
-import type { FollowUp } from "../../../../hosts/device/account/reconcile.ts";
+import type { FollowUp } from "../../../../hosts/device/account/follow-up.ts";
 
 import { RecoverySet } from "../../../../hosts/device/account/recovery-set/recovery-set.ts";
 import { RecoveryOutcomes } from "../../../../hosts/device/account/recovery/outcome.ts";
@@ -51,8 +51,9 @@ function switchOff(kind: string): void {
   vi.spyOn(Reconciler.prototype, "add").mockImplementation(function (
     this: Reconciler,
     followUp: FollowUp,
+    owner,
   ) {
-    if (followUp.kind !== kind) add.call(this, followUp);
+    if (followUp.kind !== kind) add.call(this, followUp, owner);
   });
 }
 

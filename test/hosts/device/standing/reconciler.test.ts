@@ -1,6 +1,8 @@
 import { expect, it, vi } from "vitest";
-import { ON_MEMBERS, ON_VOTERS, Reconciler } from "../../../../hosts/device/account/reconcile.ts";
-import type { FollowUp } from "../../../../hosts/device/account/reconcile.ts";
+import { accountReconciler } from "../../../../hosts/device/account/account-reconciler.ts";
+import { ON_MEMBERS, ON_VOTERS } from "../../../../hosts/device/account/follow-up.ts";
+import { Reconciler } from "../../../../hosts/device/account/reconcile.ts";
+import type { FollowUp } from "../../../../hosts/device/account/follow-up.ts";
 import { standingOf } from "../../../../hosts/device/account/standing.ts";
 import type { OwnRecords } from "../../../../hosts/device/account/standing.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
@@ -49,6 +51,14 @@ it.for([
   );
 });
 
+it("keeps apart two tasks of one kind with the same subject", async () => {
+  const { reconciler } = scene();
+  const tasks = [task("record", ON_VOTERS), task("record", ON_VOTERS)];
+  for (const each of tasks) reconciler.add(each);
+  await settle();
+  for (const { run } of tasks) expect(run).toHaveBeenCalledOnce();
+});
+
 it("lists the work that waits for the end of a restore", async () => {
   const { reconciler } = scene(is.restoring);
   reconciler.add(task("reshare", ON_VOTERS));
@@ -74,9 +84,9 @@ it("derives only one task's work after a change that it alone watches, and keeps
 });
 
 it("ends the waits of a suspended account, and gives its work to the next one", async () => {
-  const { reconciler, own, standing, onError } = scene();
+  const { reconciler, own, time, standing, onError } = scene();
   const stop = new AbortController();
-  const before = reconciler.forAccount(stop.signal, standing);
+  const before = accountReconciler(reconciler, { time, stopped: stop.signal, standing });
   const [old, next] = [task("reshare", ON_VOTERS), task("reshare", ON_VOTERS)];
   const listener = vi.fn();
   old.run.mockReturnValue(new Promise(() => undefined));
@@ -92,7 +102,9 @@ it("ends the waits of a suspended account, and gives its work to the next one", 
   own.restoring = undefined;
   listener.mockClear();
   old.due.mockClear();
-  reconciler.forAccount(new AbortController().signal, standing).add(next);
+  accountReconciler(reconciler, { time, stopped: new AbortController().signal, standing }).add(
+    next,
+  );
   reconciler.wake();
   await settle();
   expect(next.run).toHaveBeenCalledOnce();
