@@ -116,7 +116,7 @@ export async function agedAccounts(
   const file = join(folder, name);
   mkdirSync(folder, { recursive: true });
   if (!existsSync(file)) writeFileSync(file, serialize(await age(histories[name])));
-  return deserialize(readFileSync(file));
+  return deserialize(readFileSync(file)) as readonly AgedAccount[];
 }
 
 /** Three devices with two keys, a document and a recovery kit make one change an hour. */
@@ -139,7 +139,7 @@ async function age({ change, ages }: History): Promise<readonly AgedAccount[]> {
     await world.close(...names);
     const disks = new Map(names.map((name) => [name, world.backup(name)]));
     const account = { now: world.clock.now, disks, relay: world.relay.dump(), words };
-    accounts.push(deserialize(serialize(account)));
+    accounts.push(deserialize(serialize(account)) as AgedAccount);
     for (const name of names) await world.open(name);
   }
   await world.close(...openDevices(world));

@@ -105,7 +105,10 @@ export class Mortal {
   /** Hashes of its events that others have seen, and that it has lost. */
   lost(): readonly string[] {
     const { events, documents } = readFolder(nodeFiles, `${this.beginning.folder}/ledger`);
-    const kept = [...events, ...documents].flatMap((file) => file.events.map(eventHash));
+    const kept = [
+      ...events.flatMap((file) => file.events),
+      ...documents.flatMap((file) => file.events()),
+    ].map(eventHash);
     const has = new Set(kept);
     return [...this.seen].filter((hash) => !has.has(hash));
   }

@@ -14,7 +14,7 @@ const settle = () => new Promise((resolve) => setImmediate(resolve));
 
 function scene(records: Partial<OwnRecords> = {}) {
   const own = { ...is.PHONE, ...records };
-  const [time, onError] = [virtualClock(), vi.fn()];
+  const [time, onError] = [virtualClock(), vi.fn<(error: unknown) => void>()];
   const standing = () => standingOf(own);
   const { signal } = new AbortController();
   const ledger = new MemoryLedger(is.roster);
@@ -24,8 +24,13 @@ function scene(records: Partial<OwnRecords> = {}) {
 
 /** Work that stays due, however often it runs. */
 function task(kind: string, on: FollowUp["on"]) {
-  const run = vi.fn(async () => undefined);
-  return { kind, on, run, due: vi.fn(() => [{ subject: "it", waitingFor: [], run }]) };
+  const run = vi.fn<() => Promise<void>>(async () => undefined);
+  return {
+    kind,
+    on,
+    run,
+    due: vi.fn<FollowUp["due"]>(() => [{ subject: "it", waitingFor: [], run }]),
+  };
 }
 
 it.for([
@@ -88,7 +93,7 @@ it("ends the waits of a suspended account, and gives its work to the next one", 
   const stop = new AbortController();
   const before = accountReconciler(reconciler, { time, stopped: stop.signal, standing });
   const [old, next] = [task("reshare", ON_VOTERS), task("reshare", ON_VOTERS)];
-  const listener = vi.fn();
+  const listener = vi.fn<() => void>();
   old.run.mockReturnValue(new Promise(() => undefined));
   before.add(old);
   before.watch(listener);
