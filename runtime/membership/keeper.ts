@@ -69,7 +69,7 @@ export interface KeeperOptions {
 /** A recovery replaces the constitution without a vote, so electing a successor beside it splits the account. @internal */
 export interface RivalRecovery {
   /** Returns true if a recovery has replaced this device's constitution, or may have. */
-  readonly isPossible: () => boolean;
+  readonly isPossible: (successor?: Constitution) => boolean;
   /** Calls `wake` when `isPossible` may have changed. Returns a function that unsubscribes. */
   readonly watch: (wake: () => void) => () => void;
 }
@@ -386,7 +386,7 @@ export class AccountKeeper {
     // A vote could elect a rival of a lost device's removal that this device has signed and that may
     // still be adopted.
     if (awaitsReporter(ledger, device.id)) return;
-    if (rival?.isPossible() === true) {
+    if (rival?.isPossible(move.successor) === true) {
       this.#stopWatchingRival = rival.watch(() => this.#scheduleEvaluation());
       return;
     }

@@ -13,6 +13,12 @@ export interface KitServices {
   readonly askConsent: (kit: Member, proposer: string, asking: Asking) => Promise<Verdict>;
   readonly report: () => Promise<KitsReport>;
   readonly atRelay: (kit: Kit) => KitAtRelay;
+  /** Returns the ids of the kits whose recovery has committed, and that this member has neither accepted nor seen vetoed. */
+  readonly inCooldown: () => readonly string[];
+  /** Returns true while the connected relay may show a kit's commit that the ledger lacks. */
+  readonly mayMissCommit: () => boolean;
+  /** Calls back when `mayMissCommit` may have changed. */
+  readonly watch: (listener: () => void) => () => void;
   /** Returns true while this new device has a kit's seed, and so has yet to take the account's keys. */
   readonly hasSeed: () => boolean;
 }

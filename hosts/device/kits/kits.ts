@@ -28,6 +28,8 @@ export class Kits {
     this.#upkeep = new KitUpkeep(open, documents);
     this.services = kitServices(() => open.account, {
       atRelay: (kit) => this.#upkeep.stateOf(kit),
+      mayMissCommit: () => this.#upkeep.mayMissCommit(),
+      watch: (listener) => open.watch(listener),
       hasSeed: () => hasSeed(open.storage.store),
     });
   }

@@ -32,6 +32,14 @@ export class KitCooldowns {
     });
   }
 
+  /** See `KitServices.inCooldown`. */
+  committed(): readonly string[] {
+    const { recoveries } = this.#context;
+    return this.#undecided()
+      .filter((attempt) => recoveries.isCommitted(attempt) && !this.#isVetoed(attempt))
+      .map(({ leader }) => leader);
+  }
+
   #undecided(): readonly RecoveryAttempt[] {
     const { recoveries, time } = this.#context;
     return recoveries.sessions

@@ -7,9 +7,14 @@ import { KitSealing } from "./sealing.ts";
 import { reportKits } from "./status.ts";
 
 /** What only a device with a relay and a folder can tell. */
-type OwnState = Pick<KitServices, "atRelay" | "hasSeed">;
+type OwnState = Pick<KitServices, "atRelay" | "mayMissCommit" | "watch" | "hasSeed">;
 
-const WITHOUT_HOME: OwnState = { atRelay: () => "unsent", hasSeed: () => false };
+const WITHOUT_HOME: OwnState = {
+  atRelay: () => "unsent",
+  mayMissCommit: () => false,
+  watch: () => () => undefined,
+  hasSeed: () => false,
+};
 
 /** @param account returns the present account, which is assembled with the result */
 export function kitServices(account: () => Account, own: OwnState = WITHOUT_HOME): KitServices {
@@ -20,6 +25,7 @@ export function kitServices(account: () => Account, own: OwnState = WITHOUT_HOME
       new KitCooldowns(account()).start();
     },
     askConsent: (kit, proposer, asking) => askToEntrust(account(), kit, proposer, asking),
+    inCooldown: () => new KitCooldowns(account()).committed(),
     report: () => reportKits(account(), account().dataKeys),
   };
 }

@@ -52,6 +52,12 @@ interface Missing {
   readonly secret?: Uint8Array;
 }
 
+/** The proven links that follow a constitution. */
+interface Path {
+  readonly anchor: Constitution;
+  readonly path: readonly SuccessionLink[];
+}
+
 export class KitUpkeep {
   readonly #open: DeviceContext;
   readonly #documents: DocumentCustody;
@@ -86,6 +92,16 @@ export class KitUpkeep {
   /** True if the relay has all that this device can post. */
   get isIdle(): boolean {
     return this.#due()?.length === 0;
+  }
+
+  /** See `KitServices.mayMissCommit`. */
+  mayMissCommit(): boolean {
+    const { relay, ledger } = this.#open;
+    const client = relay?.client.logs?.();
+    if (client?.isConnected() !== true || kitsOf(ledger).length === 0) return false;
+    const logs = this.#logs;
+    if (logs?.client !== client || !logs.succession.isCurrent) return true;
+    return this.#unvoted(this.#paths(logs)).some((link) => this.#isUnknownCommit(link));
   }
 
   /** Returns true if the succession at the relay shows the kit's removal, or can never lead to it. */
@@ -176,11 +192,8 @@ export class KitUpkeep {
           this.#lastSeen.save({ complete, rereadAt: mustReread ? time.epoch() : rereadAt });
         }),
       );
-    const paths = this.#anchors().map((anchor) => ({
-      anchor,
-      path: follow(anchor, this.#linksIn(logs)),
-    }));
-    const unvoted = [...new Set(paths.flatMap(({ path }) => path))].filter((one) => !isVoted(one));
+    const paths = this.#paths(logs);
+    const unvoted = this.#unvoted(paths);
     // A kit that lacked the latest channel key has run its recovery where this member does not read.
     const commit = unvoted
       .find((link) => this.#isUnknownCommit(link))
@@ -196,6 +209,14 @@ export class KitUpkeep {
     for (const { result, proof } of this.#uncopied(unvoted))
       due.push(work(`copy ${result.hash}`, async () => copyEvents(this.#open, proof)));
     return due;
+  }
+
+  #paths(logs: Logs): readonly Path[] {
+    return this.#anchors().map((anchor) => ({ anchor, path: follow(anchor, this.#linksIn(logs)) }));
+  }
+
+  #unvoted(paths: readonly Path[]): readonly SuccessionLink[] {
+    return [...new Set(paths.flatMap(({ path }) => path))].filter((one) => !isVoted(one));
   }
 
   #reread(relay: RelayConnection): void {

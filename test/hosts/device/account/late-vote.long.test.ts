@@ -4,14 +4,16 @@ import { changedByHand } from "../../../../runtime/index.ts";
 import { votedBy } from "../../../../runtime/membership/proceedings.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { Scene, of } from "./scene.ts";
+import { enter, makeKit } from "../kits/scene.ts";
 
 const three = ["laptop", "phone", "tablet"];
 
 /** The tablet crashes just after it has said that it is ready to vote. */
-async function withoutLastVote() {
+async function withoutLastVote(before?: (w: Scene) => Promise<unknown>) {
   const w = await Scene.create(three, ["bob", "carol"]);
   await w.run(w.home("laptop").makeKey("dkd", of(2, ...three)));
   await w.run(w.home("laptop").entrust("dkd", of(1, "bob")));
+  await before?.(w);
   const { agent, keeper } = w.on("laptop");
   // The laptop stops in the middle of the round, and finishes it after a restart.
   agent.ledger.subscribe(({ author, step }) => {
@@ -79,6 +81,26 @@ it.each([
     await w.pass(120);
     for (const id of ["tablet", "laptop"])
       expect(w.home(id).constitution.hash).toBe(w.home("new").constitution.hash);
+  },
+);
+
+it.each([[{}], [{ cooldown: "1h" }]] as const)(
+  "follows the recovery of a kit made with %o instead of voting",
+  async (options) => {
+    let words: readonly string[] = [];
+    const w = await withoutLastVote(async (scene) => {
+      ({ words } = await makeKit(scene, "laptop", options));
+    });
+    await w.close("laptop", "phone");
+    await enter(w, "new", words, { lost: ["phone"] });
+    await w.open("new");
+    await w.pass(DAY);
+    w.device("tablet").policy = { recovery: () => w.sleep(600).then(() => true) };
+    await w.open("tablet");
+    await w.pass(HOUR);
+    expect(w.home("tablet").constitution.voters).toContainEqual(
+      expect.objectContaining({ id: "new" }),
+    );
   },
 );
 
