@@ -261,11 +261,17 @@ export class RecoveryLog {
     return recovery && this.#isUnchangedSince(recovery, keyset) ? recovery : undefined;
   }
 
-  /** Returns the remaining devices that recoveries have added since the key was last reshared. */
+  /**
+   * Returns the remaining devices that recoveries have added since the key was last reshared. A
+   * recovery by guardians who lack the key does not count: the loss of its device would lose the key.
+   */
   addedSinceResharing(keyset: string): readonly string[] {
     return this.chronological()
       .flatMap((attempt) => this.adopted(attempt) ?? [])
       .filter((recovery) => this.#isUnchangedSince(recovery, keyset))
+      .filter(
+        ({ attempt }) => this.isByKit(attempt) || this.#packages.recoverable(keyset) !== undefined,
+      )
       .flatMap(({ newDevices }) => withoutFormer(this.#context.ledger, newDevices).members);
   }
 

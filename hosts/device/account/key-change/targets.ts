@@ -13,7 +13,7 @@
  * A *keyset* is a key's name. The *voters* are the devices that vote on membership changes, whether
  * or not they hold a share.
  */
-import { hasRunBefore, isOutdated, releaseOf } from "../../../../runtime/ledger/format-support.ts";
+import { hasRunBefore, releaseOf } from "../../../../runtime/ledger/format-support.ts";
 import type { Sharing } from "../options.ts";
 import { fillToThreshold, idsOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
@@ -94,7 +94,8 @@ export function dealersFor(context: KeyContext, keyset: string): Sharing | undef
  *
  * After a removal, the remaining holders keep the key, with the same threshold.
  *
- * After a recovery, each key goes to the remaining holders and the new devices. Its threshold is the
+ * After a recovery, a key goes to the remaining holders and the new devices, unless it has lost no
+ * holder and the recovery could not have brought it back. Its threshold is the
  * old one or the one that the recovery set for the new devices, whichever is larger. If there are
  * fewer holders than that, other voters are added. Finally, the threshold is raised to at least 2
  * and then capped at the number of holders. For example, if a recovery replaces B and C with D at
@@ -109,11 +110,9 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const recovery = recoveries.awaitingKey(keyset);
   if (recovery === undefined)
     return hasLostHolder && !isStranded(context, keyset) ? remaining : undefined;
-  // An upgrade must not change the holders of a key that an earlier release has left alone.
-  const owed = recoveries
-    .addedSinceResharing(keyset)
-    .filter((id) => !hasRunBefore(ledger, id, SHARES_EVERY_KEY));
-  if (owed.length === 0 && isIntact(context, keyset)) return undefined;
+  const owed = lagging(context).length === 0 ? owedDevices(context, keyset) : [];
+  const needsNoRepair = isIntact(context, keyset);
+  if (owed.length === 0 && needsNoRepair) return undefined;
   const isObtainable =
     !isStranded(context, keyset) ||
     recoveries.hasDelivered(recovery, keyset) ||
@@ -122,7 +121,7 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const added = withoutFormer(ledger, recovery.newDevices);
   const threshold = Math.max(before.threshold, added.threshold);
   const holders = {
-    members: [...new Set([...remaining.members, ...added.members, ...owed])],
+    members: [...new Set([...remaining.members, ...(needsNoRepair ? [] : added.members), ...owed])],
     threshold,
   };
   const { members } = fillToThreshold(
@@ -132,16 +131,25 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   return { members, threshold: Math.min(Math.max(threshold, 2), members.length) };
 }
 
-/** Returns the dealers whose release starts the key's due resharing, in the order in which they try. */
-export function leadersAmong(
-  context: KeyContext,
-  keyset: string,
-  { members }: Sharing,
-): readonly string[] {
-  const { ledger } = context;
-  return isIntact(context, keyset)
-    ? members.filter((id) => releaseOf(ledger, id) >= SHARES_EVERY_KEY)
-    : members.filter((id) => !isOutdated(ledger, id));
+/** Returns the voters that must upgrade before a recovery's new device gets its share of an intact key. */
+export function awaitedUpgrades(context: KeyContext, keyset: string): readonly string[] {
+  const behind = lagging(context);
+  const isOwed = behind.length > 0 && owedDevices(context, keyset).length > 0;
+  return isOwed && isIntact(context, keyset) ? behind : [];
+}
+
+/** Returns the voters that would not expect such a resharing, and so would ask their user or refuse. */
+function lagging({ ledger }: KeyContext): readonly string[] {
+  const voters = idsOf(ledger.state.constitution.voters);
+  return voters.filter((id) => releaseOf(ledger, id) < SHARES_EVERY_KEY);
+}
+
+/** An upgrade must not change the holders of a key that an earlier release has left alone. */
+function owedDevices({ ledger, recoveries }: KeyContext, keyset: string): readonly string[] {
+  return recoveries
+    .addedSinceResharing(keyset)
+    .filter((id) => releaseOf(ledger, id) >= SHARES_EVERY_KEY)
+    .filter((id) => !hasRunBefore(ledger, id, SHARES_EVERY_KEY));
 }
 
 /** Returns true if the key has lost no holder, is usable, and was not handed over by a recovery. */

@@ -12,13 +12,14 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
-import { dueSharing, isStranded, dealersFor, leadersAmong } from "../key-change/targets.ts";
+import { dueSharing, isStranded, dealersFor, awaitedUpgrades } from "../key-change/targets.ts";
 import { recordForcedThreshold } from "../lowered-threshold.ts";
 import type { DueWork } from "../follow-up.ts";
 import { idsOf } from "../sharing.ts";
 import type { DeviceDealing } from "./device-dealing.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
 import { ON_MEMBERS } from "../follow-up.ts";
+import { isOutdated } from "../../../../runtime/ledger/format-support.ts";
 
 export class Removals {
   readonly #context: KeyContext;
@@ -30,6 +31,17 @@ export class Removals {
     this.#proposer = proposer;
     this.#dealing = dealing;
     context.reconciler.add({ kind: "reshare", on: ON_MEMBERS, due: () => this.#due() });
+    context.reconciler.add({ kind: "upgrade", on: ON_MEMBERS, due: () => this.#dueUpgrades() });
+  }
+
+  /** No call waits for these, since the key works meanwhile. */
+  #dueUpgrades(): readonly DueWork[] {
+    return this.#context.ledger.state.constitution.keys
+      .map(({ keyset }) => ({
+        subject: keyset,
+        waitingFor: awaitedUpgrades(this.#context, keyset),
+      }))
+      .filter(({ waitingFor }) => waitingFor.length > 0);
   }
 
   /**
@@ -72,7 +84,8 @@ export class Removals {
         { duty: "deals", devices: source.members, count: source.threshold },
         { duty: "receives", devices: target.members, count: target.members.length },
       ];
-      const leaders = leadersAmong(this.#context, keyset, source);
+      // The devices that could propose the resharing, in the order in which they try.
+      const leaders = source.members.filter((id) => !isOutdated(ledger, id));
       const waitingFor =
         leaders.length === 0 ? source.members : blockers(quorums, (id) => online.includes(id));
       const isBusy = lockedResharings

@@ -143,3 +143,17 @@ it("gives the new device a share of each key, also of those that no lost device 
   expect(await w.on("new").status()).toMatchObject({ keys: [held, held], pending: [] });
   expect(await w.run(w.on("new").sign(LOGIN))).toMatchObject({ publicKey });
 });
+
+it("leaves an intact key alone that the guardians lack, so that the loss of the new device cannot lose it", async () => {
+  const w = await Scene.create(["phone", "laptop"], ["bob"]);
+  await w.run(w.on("phone").makeKey("dkd", of(2, "phone", "laptop")));
+  await w.run(w.on("phone").entrust("dkd", of(1, "bob")));
+  await w.run(w.on("phone").makeKey("sig", { ...of(1, "phone"), entrust: false }));
+  await w.close("laptop");
+  await w.run((await w.recover("bob", "new", ["laptop"])).recovered, 3 * DAY);
+  await w.pass(120);
+  expect(await w.on("new").status()).toMatchObject({
+    keys: [{ hasShare: true }, { keyset: "sig", hasShare: false, threshold: 1 }],
+    pending: [],
+  });
+});

@@ -201,7 +201,8 @@ export async function checkRecovered(life: Life, id: string, prospect: Prospect)
   await replaceLostKeys(life, id, prospect);
   const { keys, pending } = await home.status();
   // An interrupted change may have chosen other holders since.
-  for (const { keyset, usable, hasShare } of prospect.isContested ? [] : keys)
+  const entrusted = keys.filter((key) => prospect.keys.some(({ keyset }) => keyset === key.keyset));
+  for (const { keyset, usable, hasShare } of prospect.isContested ? [] : entrusted)
     assert(
       !usable || hasShare || pending.some(({ subject }) => subject === keyset),
       `${id} has no share of ${keyset}, and waits for none`,
