@@ -31,9 +31,11 @@ export function supersededTest(ledger: Ledger): (session: SessionState) => boole
   const openPlans = recentSessions(ledger).filter(
     (session) => session.protocol === keyChangeProtocol.name && !isOver(session),
   );
-  // Guardians are chosen by the plans that entrust a key, and by the latest plan that generated it.
+  // Guardians are chosen by the plans that entrust a key, and by the latest generation that a device
+  // has approved, which may be any.
   const isOldPlan = ({ operation, keys }: KeyPlan): boolean =>
     operation !== "entrust" &&
+    (operation !== "replace" || guardians.length === 0) &&
     keys.every(({ before }) =>
       operation === "replace" ? isOldKey(before?.groupKey) : isOldPackage(before?.packageHash),
     );
