@@ -9,8 +9,7 @@ import type { Session } from "../../event/session.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Notice } from "../observe/notices.ts";
-import type { Progress } from "../observe/progress.ts";
-import type { FollowedRun } from "../observe/progress.ts";
+import type { Progress, FollowedRun } from "../observe/progress.ts";
 import type { Outcome } from "../run/outcome-type.ts";
 
 /** The outcomes of the roles that a device played. @tier advanced */
@@ -107,7 +106,7 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
 
 /** A session that this device is running. @tier everyday */
 export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
-  /** Its `id` throws while `start` still waits for the sealing key of a device that has just joined. */
+  /** While `start` still waits for the sealing key of a device that has just joined, reading its `id` throws and cancels the start. */
   readonly session: Session;
   /**
    * The session's result, the same on all devices unless it is private. It rejects with a `ProtocolError` that gives the

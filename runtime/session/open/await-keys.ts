@@ -40,11 +40,18 @@ export function startOnceSealable(host: KeyWaiter, start: WaitingStart): Prompti
   const progress = new Progress();
   const cancelling = new AbortController();
   const signal = anySignal([cancelling.signal, options.signal ?? []].flat());
-  let session = withoutId(draft);
+  let opened: Session | undefined;
+  // A caller that gets this error may start again, so this start must never open a session.
+  const waiting = withId(draft, () => {
+    if (opened !== undefined) return opened.id;
+    cancelling.abort("its id was read before it had one");
+    throw noIdError(draft);
+  });
   const result = awaitKeys(host, start, progress, signal)
     .then(() => {
+      if (signal.aborted) throw cancelled(signal.reason, { protocol: draft.protocol });
       const run = start.play({ progress, signal });
-      session = run.session;
+      opened = run.session;
       return run.result;
     })
     .finally(progress.end);
@@ -52,7 +59,7 @@ export function startOnceSealable(host: KeyWaiter, start: WaitingStart): Prompti
   result.catch(() => undefined);
   return redacted<PromptingRun<unknown>>({
     get session() {
-      return session;
+      return opened ?? waiting;
     },
     result,
     ...progress.followed,
@@ -130,15 +137,17 @@ function closedError(where: ProtocolError["where"]): ProtocolError {
   });
 }
 
-/** A draft's id is not the session's, so reading it fails instead of misleading. Logs and copies omit it. */
-function withoutId(draft: Session): Session {
-  const get = (): never => {
-    throw new ProtocolError({
-      code: "InvalidState",
-      what: "the session has no id, because the sealing key of a new device had not arrived",
-      todo: "Read run.session.id after the first of run.events(), or after run.result",
-      where: { protocol: draft.protocol },
-    });
-  };
+function noIdError({ protocol }: Session): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    reason: "StaleKey",
+    what: "the session was not started, and has no id, because the sealing key of a new device has not arrived",
+    todo: "Start it again, and read run.session.id after the first of run.events(), or after run.result",
+    where: { protocol },
+  });
+}
+
+/** A draft's own id is not the session's. Logs and copies omit the replacement. */
+function withId(draft: Session, get: () => string): Session {
   return Object.defineProperty({ ...draft }, "id", { get, enumerable: false });
 }

@@ -143,12 +143,23 @@ describe("a start with a sealed step", () => {
       { kind: "call", subject: "deal", waitingFor: ["phone"] },
     ]);
     expect(run["~progress"].waits).toMatchObject([{ from: ["phone"] }]);
-    expect(() => run.session.id).toThrow("has no id");
+    const { session } = run;
     expect(inspect(run)).toContain("deal");
     answer(await world.open("phone"));
     await world.run(run.result);
-    expect(laptop.receipt(run.session.id).protocol).toBe("deal");
+    expect(laptop.receipt(session.id).protocol).toBe("deal");
     expect([await callsOn(laptop), world.errors]).toEqual([[], []]);
+  });
+
+  it("opens no session for a caller that has read its id too early, and so may start again", async () => {
+    const { world, laptop } = await joined();
+    const run = deals(laptop, ["laptop", "phone"]);
+    expect(() => run.session.id).toThrow("was not started");
+    answer(await world.open("phone"));
+    await world.pass(30);
+    await expect(run.result).rejects.toMatchObject({ reason: "Cancelled" });
+    const sessions = laptop.account.agent.ledger.state.sessions();
+    expect(sessions.map(({ protocol }) => protocol)).not.toContain("deal");
   });
 
   it("works on a new device as soon as it is open, after its peer has used some keys", async () => {
