@@ -31,19 +31,17 @@ export function supersededTest(ledger: Ledger): (session: SessionState) => boole
   const openPlans = recentSessions(ledger).filter(
     (session) => session.protocol === keyChangeProtocol.name && !isOver(session),
   );
-  // Guardians are chosen by the plans that entrust a key, and by the latest generation that a device
-  // has approved, which may be any.
+  // Guardians are chosen by the plans that entrust a key, and by the latest plan that generated it.
   const isOldPlan = ({ operation, keys }: KeyPlan): boolean =>
     operation !== "entrust" &&
-    (operation !== "replace" || guardians.length === 0) &&
     keys.every(({ before }) =>
       operation === "replace" ? isOldKey(before?.groupKey) : isOldPackage(before?.packageHash),
     );
   return ({ id, protocol, participants, expires }) => {
     const params = sessionOn(ledger, id)?.params;
     if (protocol === keyChangeProtocol.name) return fits(keyPlan, params) && isOldPlan(params);
-    const players = new Set(Object.values(participants).flat());
-    if (guardians.some((guardian) => players.has(guardian.id))) return false;
+    const players = Object.values(participants).flat();
+    if (guardians.some((guardian) => players.includes(guardian.id))) return false;
     switch (protocol) {
       // A plan that resumes finds its key generation by their common expiry.
       case genesisProtocol.name:
@@ -56,6 +54,19 @@ export function supersededTest(ledger: Ledger): (session: SessionState) => boole
         return false;
     }
   };
+}
+
+/**
+ * Returns true if the key that a plan generated has been replaced so often that a later plan may be archived. What
+ * this device has answered to that one is then unknown.
+ */
+export function mayHideLaterPlan(
+  ledger: Ledger,
+  { keyset, before }: KeyPlan["keys"][number],
+): boolean {
+  const isOldKey = twiceFollowed(ledger, "groupKey");
+  if (before !== undefined) return isOldKey(before.groupKey);
+  return earlierKeys(ledger.state).some((key) => key.keyset === keyset && isOldKey(key.groupKey));
 }
 
 /**

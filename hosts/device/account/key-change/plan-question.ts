@@ -25,6 +25,7 @@ import { ownAnswer } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { holdersOf, dealersFor } from "./targets.ts";
 import { isKitId } from "../../../../runtime/account/kit.ts";
+import { mayHideLaterPlan } from "../history/superseded.ts";
 
 export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };
@@ -182,6 +183,7 @@ export class PlanQuestion {
       return (
         policy?.keyChange !== undefined &&
         key.threshold === lastApprovedKey?.guardians?.threshold &&
+        !mayHideLaterPlan(ledger, lastApprovedKey) &&
         key.members.every((id) => lastApprovedKey.guardians?.members.includes(id) === true)
       );
     });
