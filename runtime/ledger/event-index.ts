@@ -42,6 +42,7 @@ import { groupEvents } from "./grouped.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";
 import type { EventFilter } from "./filter.ts";
 import type { FormerMember } from "../account/constitution.ts";
+import { isNoteSession } from "./archive/finished.ts";
 
 const EMPTY_SESSION = new SessionIndex();
 
@@ -208,10 +209,13 @@ export class EventIndex {
     return this.#sessions.get(session) ?? this.history.archive.session(session) ?? EMPTY_SESSION;
   }
 
-  /** Like {@link session}, but includes the archived account events that the filter may match. */
+  /** Like {@link session}, but includes the archived account events or notes that the filter may match. */
   sessionFor(filter: EventFilter): SessionIndex {
     const { session } = filter;
-    const archived = session === this.#account ? this.history.accountEvents(filter) : [];
+    const { history } = this;
+    if (history.archive.segments.size === 0) return this.session(session);
+    const notes = isNoteSession(session) ? history.notes(filter) : [];
+    const archived = session === this.#account ? history.accountEvents(filter) : notes;
     if (archived.length === 0) return this.session(session);
     return new SessionIndex([...archived, ...this.session(session).candidates({ session })]);
   }

@@ -9,7 +9,7 @@ import type { EventFilter } from "./filter.ts";
 import type { Ledger } from "./ledger.ts";
 
 /**
- * Like `ledger.events`, but may omit superseded key offers, tickets, lock votes and counter votes.
+ * Like `ledger.events`, but may omit superseded key offers, tickets, lock votes, counter votes and notes.
  */
 export function recentEvents(ledger: Ledger, filter: EventFilter): readonly SignedEvent[] {
   return ledger.recentEvents?.(filter) ?? ledger.events(filter);

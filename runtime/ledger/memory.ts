@@ -215,7 +215,7 @@ export class MemoryLedger implements Ledger {
     return this.index.sessionFor(filter).select(filter);
   }
 
-  /** @internal Like `events`, but omits archived account events, such as superseded lock votes. */
+  /** @internal Like `events`, but omits archived notes and account events, such as superseded lock votes. */
   recentEvents(filter: EventFilter): readonly SignedEvent[] {
     return this.index.session(filter.session).select(filter);
   }

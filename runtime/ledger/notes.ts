@@ -15,6 +15,7 @@ import { fits } from "../schema.ts";
 import type { Schema } from "../schema.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { Ledger } from "./ledger.ts";
+import { recentEvents } from "./live.ts";
 
 export interface NoteAuthor {
   readonly ledger: Ledger;
@@ -31,7 +32,7 @@ export interface NoteType<Payload> {
   readonly matches: (event: SignedEvent) => event is Note<Payload>;
   /**
    * Returns the well-formed notes of this type, in no meaningful order. Any member, present or
-   * former, may be the author.
+   * former, may be the author. It omits those that a `KeepPolicy` has let into the archive.
    */
   readonly read: (ledger: Ledger) => readonly Note<Payload>[];
   /** Signs a note, a record outside any protocol session, without appending it to the ledger. */
@@ -83,7 +84,7 @@ export function noteType<Payload>(
     session,
     matches,
     sign,
-    read: (ledger) => ledger.events({ session, type }).filter(matches),
+    read: (ledger) => recentEvents(ledger, { session, type }).filter(matches),
     write: (author, payload) => {
       const event = sign(author, payload);
       const admission = author.ledger.append(event.bytes);

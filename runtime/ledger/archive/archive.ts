@@ -29,7 +29,7 @@ export interface SegmentStore {
 
 /**
  * The range of iterations that a segment holds for one step of account events, such as the grants
- * of one lock. It lets a query skip the other segments.
+ * of one lock. It lets a query skip the other segments. Notes have their session's id as the `step`.
  */
 interface StepRange {
   readonly step: string;
@@ -199,13 +199,15 @@ function packIntoSegments(units: readonly EventUnit[]): readonly EventUnit[][] {
 }
 
 /**
- * Summarises the account events of an archive segment, with one range of iterations per step and
+ * Summarises the account events and notes of an archive segment, with one range of iterations per step and
  * type.
  */
 function stepRanges(units: readonly EventUnit[]): readonly StepRange[] {
   const ranges = new Map<string, StepRange>();
   for (const { events, hasQuorum } of units.filter(({ session }) => session === undefined)) {
-    for (const { step, type, iteration } of events) {
+    for (const event of events) {
+      const { type, iteration } = event;
+      const step = event.session === event.account ? event.step : event.session;
       const range = getOrMake(ranges, `${step} ${type}`, () => ({
         step,
         type,

@@ -1,8 +1,8 @@
 /**
  * Finds the finished events, which can be moved from memory to the archive. An event is finished if
  * the account's state does not depend on it: the rest still gives the same members, locks,
- * counters, epochs, nonces and latest event of each author. Membership votes and notes (records
- * outside any protocol session) are never finished.
+ * counters, epochs, nonces and latest event of each author. Membership votes are never finished, and a
+ * note (a record outside any protocol session) only if the policy says so.
  * Archived events can still be read. They *expire*, that is, are deleted, only once a quorum votes
  * for an *expiry list*, an event that names them. Applied lists and their votes never expire.
  */
@@ -46,6 +46,8 @@ export interface KeepPolicy {
    * Whether the event in which `author` published this sealing (encryption) key is still needed.
    */
   readonly keepsOffer: (key: Uint8Array, author: string) => boolean;
+  /** Whether a note is still needed. Any other may be archived, but never expires. */
+  readonly keepsNote: (note: SignedEvent) => boolean;
 }
 
 /** The view of a ledger that is needed to find its finished events, those that can be archived. */
@@ -89,7 +91,11 @@ const COUNTER = "Counter.";
 /** Returns the groups of events that can move from memory to the archive, oldest first. */
 export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
   const kept = hashesToKeep(replica);
-  return [...sessionUnits(replica, policy), ...accountUnits(replica, policy)]
+  return [
+    ...sessionUnits(replica, policy),
+    ...accountUnits(replica, policy),
+    ...noteUnits(replica, policy),
+  ]
     .filter(({ events }) =>
       events.every((event) => !kept.has(event.hash) && replica.isLinked(event)),
     )
@@ -188,9 +194,7 @@ function sessionUnits(
     return isOver(session) && isCallerFinished();
   };
   return [...sessions].flatMap(([session, events]) => {
-    // A session id that is not a hash is reserved for notes: records outside any protocol session,
-    // which are never archived.
-    if (!EVENT_HASH.test(session) || state.closedRoot(session) !== undefined) return [];
+    if (isNoteSession(session) || state.closedRoot(session) !== undefined) return [];
     const appliedLists = events.filter(({ hash }) => isExpired(hash)).length;
     // A session that holds only applied expiry lists (of events to delete) does not have to end
     // before it is archived.
@@ -198,6 +202,20 @@ function sessionUnits(
     const isKeptForGood = appliedLists > 0 || neverExpires(session);
     return [{ session, events, epoch: isKeptForGood ? MAX_COUNT : newestEpoch(events) }];
   });
+}
+
+/** A session id that is not a hash is reserved for notes. */
+export function isNoteSession(session: string): boolean {
+  return !EVENT_HASH.test(session);
+}
+
+/** Each author's latest note of a session stays, since it gives the next nonce. */
+function noteUnits({ events }: Replica, { keepsNote }: KeepPolicy): readonly EventUnit[] {
+  const notes = events.filter(({ session }) => isNoteSession(session));
+  return [...groupEvents(notes, ({ session, author }) => `${session} ${author}`).values()]
+    .flatMap((own) => own.toSorted((a, b) => a.nonce - b.nonce).slice(0, -1))
+    .filter((note) => !keepsNote(note))
+    .map((note) => ({ events: [note], epoch: MAX_COUNT }));
 }
 
 /**

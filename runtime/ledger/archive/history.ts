@@ -21,6 +21,7 @@ import {
 } from "./expiry.ts";
 import { type Replica, firstNeeded, stepsInSameUnit } from "./finished.ts";
 import { KEY_BYTES, SortedTable } from "./table.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 
 /**
  * An event's hash and that of its author's previous event: the content of the leaf that remains
@@ -96,6 +97,14 @@ export class History {
     return segments.flatMap((segment) =>
       archive.read(segment).filter(({ session, account }) => session === account),
     );
+  }
+
+  /** Returns the archived notes of the filter's session, from the segments that have one of its types. */
+  notes({ session, type }: EventFilter): readonly SignedEvent[] {
+    const { archive } = this;
+    return archive
+      .matching({ step: session, ...present({ type }) })
+      .flatMap((segment) => archive.read(segment).filter((event) => event.session === session));
   }
 
   /** Moves a segment's events back into memory. */

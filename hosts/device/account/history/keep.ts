@@ -30,6 +30,7 @@ import { nameOfKey } from "../../../../runtime/session/sealing/offers.ts";
 import { roleSecretName } from "../../../../runtime/session/journal/secret.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { supersededTest } from "./superseded.ts";
+import { supersededNotes } from "./superseded-notes.ts";
 
 /**
  * Protocols whose sessions are kept forever, since key packages, guardians' shares and recoveries
@@ -64,6 +65,7 @@ export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
   return {
     now,
     keepsOffer: (key) => sealingKeysInUse.has(nameOfKey(key)),
+    keepsNote: () => true,
     isPermanent: ({ protocol }) => KEY_MANAGEMENT.has(protocol),
     keepsSession: (session) =>
       mayHoldLock(ledger, session, now) ||
@@ -74,7 +76,7 @@ export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
 }
 
 /**
- * Extends `keptByAccount` with the key management sessions that are not superseded, and the sessions
+ * Extends `keptByAccount` with the key management sessions and notes that are not superseded, and the sessions
  * and offers for which this device still stores a secret, to resume or to erase.
  */
 export function keptByDevice(
@@ -85,8 +87,10 @@ export function keptByDevice(
 ): KeepPolicy {
   const account = keptByAccount(ledger, now);
   const isSuperseded = supersededTest(ledger);
+  const oldNotes = supersededNotes(ledger, isSuperseded);
   return {
     ...account,
+    keepsNote: ({ hash }) => !oldNotes.has(hash),
     keepsOffer: (key, author) =>
       account.keepsOffer(key, author) ||
       (author === device && hasSecret(secretOfKey(nameOfKey(key)))),

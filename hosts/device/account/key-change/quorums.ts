@@ -12,6 +12,7 @@ import { idsOf, isSameSharing } from "../sharing.ts";
 import { generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { dealersFor } from "./targets.ts";
+import type { NoteType } from "../../../../runtime/ledger/notes.ts";
 
 export interface Answer {
   /** True if the device agrees to contribute its key shares. */
@@ -30,7 +31,7 @@ interface Reply {
   readonly answer?: Answer;
 }
 
-const replies = noteType(
+export const replies: NoteType<Reply> = noteType(
   "keys",
   "AnswerKeyChange",
   record<Reply>({

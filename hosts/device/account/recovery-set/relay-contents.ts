@@ -49,7 +49,7 @@ export function membershipEvents(ledger: Ledger): readonly SignedEvent[] {
 export function recoverySetEvents(ledger: Ledger): readonly SignedEvent[] {
   const { state, account } = ledger;
   const notes = (session: string, ...omitted: readonly string[]): readonly SignedEvent[] =>
-    ledger.events({ session, not: { type: omitted } });
+    recentEvents(ledger, { session, not: { type: omitted } });
   const offers = recentEvents(ledger, {
     session: account,
     type: "OfferSealingKey",

@@ -3,6 +3,9 @@ import { utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { recentEvents, recentSessions } from "../../../../runtime/ledger/live.ts";
 import { makeReceipt } from "../../../../runtime/receipt/make.ts";
 import { DAY, World } from "../world/world.ts";
+import { replies } from "../../../../hosts/device/account/key-change/quorums.ts";
+import { sealedShares } from "../../../../hosts/device/account/kit-records.ts";
+import { lose, recoverWith, withKit } from "../kits/scene.ts";
 
 const world = new World("ageing", { cooldown: 60 });
 const members = ["laptop", "phone"];
@@ -129,5 +132,33 @@ it("archives the sessions and proposals of superseded keys, and never deletes th
   await aged.pass(60);
   await aged.run((await aged.recover("bob", "new")).recovered);
   expect(await aged.run(aged.home("new").derive(mail))).toEqual(key);
+  expect(aged.errors).toEqual([]);
+});
+
+it("archives the answers and sealed shares of past changes, which a new device still gets", async () => {
+  const { world: aged, home, words } = await withKit(["laptop", "phone"], { threshold: 2 });
+  const key = await aged.run(home.derive(mail));
+  for (let change = 0; change < 6; change += 1) await aged.run(home.reshare("dkd"));
+  await aged.settle();
+  await aged.close("laptop", "phone");
+  for (const id of ["laptop", "phone"]) await aged.open(id);
+  const tablet = await aged.add("laptop", "tablet");
+  await aged.settle();
+  const { ledger } = aged.home("laptop").account.agent;
+  for (const [{ session }, type] of [
+    [replies, "AnswerKeyChange"],
+    [sealedShares, "SealedShare"],
+  ] as const) {
+    const all = ledger.events({ session, type });
+    expect(recentEvents(ledger, { session, type }).length).toBeLessThan(all.length);
+    expect(ledger.events({ session })).toEqual(expect.arrayContaining([...all]));
+    expect(tablet.account.agent.ledger.events({ session, type })).toHaveLength(all.length);
+  }
+
+  await aged.run(aged.home("phone").reshare("dkd"));
+  await aged.settle();
+  expect(ledger.forks(replies.session)).toEqual([]);
+  for (const id of ["laptop", "phone", "tablet"]) await lose(aged, id);
+  expect(await aged.run((await recoverWith(aged, "new", words)).derive(mail))).toEqual(key);
   expect(aged.errors).toEqual([]);
 });

@@ -29,6 +29,7 @@ export const policy: KeepPolicy = {
   keepsSession: () => false,
   isPermanent: () => false,
   keepsOffer: () => false,
+  keepsNote: () => true,
 };
 
 export class Workload {
