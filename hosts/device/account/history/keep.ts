@@ -29,7 +29,7 @@ import { fits } from "../../../../runtime/schema.ts";
 import { nameOfKey } from "../../../../runtime/session/sealing/offers.ts";
 import { roleSecretName } from "../../../../runtime/session/journal/secret.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
-import { supersededTest } from "./superseded.ts";
+import { supersededTest } from "../key-change/superseded.ts";
 import { supersededNotes } from "./superseded-notes.ts";
 
 /**

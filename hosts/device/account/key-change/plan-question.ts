@@ -25,7 +25,7 @@ import { ownAnswer } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { holdersOf, dealersFor } from "./targets.ts";
 import { isKitId } from "../../../../runtime/account/kit.ts";
-import { mayHideLaterPlan } from "../history/superseded.ts";
+import { mayHideLaterPlan } from "./superseded.ts";
 
 export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };
