@@ -14,6 +14,8 @@ export class PermanentLog {
   losses = 0;
   /** True if the last page reached the log's end. */
   isCurrent = false;
+  /** True from a reconnection until its first page, while the relay may have messages that `isCurrent` knows nothing of. */
+  isStale = false;
   readonly close: () => void;
   readonly #logs: LogClient;
   readonly #key: Uint8Array;
@@ -28,7 +30,8 @@ export class PermanentLog {
     this.#key = key;
     const channel = this.#channel(key, "");
     this.#id = channel.document(name);
-    this.close = logs.read(this.#id, "", ({ messages, isGap, isCurrent }) => {
+    const unwatch = logs.onConnect(() => (this.isStale = true));
+    const stop = logs.read(this.#id, "", ({ messages, isGap, isCurrent }) => {
       if (isGap) {
         this.messages = [];
         this.repeated = [];
@@ -43,8 +46,13 @@ export class PermanentLog {
         this.#hashes.add(sha256Hex(sealed)).add(sha256Hex(message));
       }
       this.isCurrent = isCurrent;
+      this.isStale = false;
       onPage();
     });
+    this.close = () => {
+      unwatch();
+      stop();
+    };
   }
 
   has(message: Uint8Array): boolean {

@@ -63,6 +63,8 @@ export class KitUpkeep {
   readonly #documents: DocumentCustody;
   readonly #lastSeen: PositionStore<LastSeen>;
   readonly #links = new WeakMap<Uint8Array, SuccessionLink | undefined>();
+  /** The commits that the ledger has been given. It may have refused a part, which a thief can add to hold up every vote. */
+  readonly #offered = new WeakSet<SuccessionLink>();
   /** The channel key as sealed to each kit, by `channelDigest`. */
   readonly #sealedKeys = new Map<string, Uint8Array>();
   #logs: Logs | undefined;
@@ -100,8 +102,10 @@ export class KitUpkeep {
     const client = relay?.client.logs?.();
     if (client?.isConnected() !== true || kitsOf(ledger).length === 0) return false;
     const logs = this.#logs;
-    if (logs?.client !== client || !logs.succession.isCurrent) return true;
-    return this.#unvoted(this.#paths(logs)).some((link) => this.#isUnknownCommit(link));
+    if (logs?.client !== client || !logs.succession.isCurrent || logs.succession.isStale)
+      return true;
+    const unoffered = this.#unvoted(this.#paths(logs)).filter((link) => !this.#offered.has(link));
+    return unoffered.some((link) => this.#isUnknownCommit(link));
   }
 
   /** Returns true if the succession at the relay shows the kit's removal, or can never lead to it. */
@@ -195,11 +199,9 @@ export class KitUpkeep {
     const paths = this.#paths(logs);
     const unvoted = this.#unvoted(paths);
     // A kit that lacked the latest channel key has run its recovery where this member does not read.
-    const commit = unvoted
-      .find((link) => this.#isUnknownCommit(link))
-      ?.proof.map(({ bytes }) => bytes);
+    const commit = unvoted.find((link) => this.#isUnknownCommit(link));
     if (commit !== undefined)
-      due.push(work(ledger.state.constitution.hash, async () => ledger.receive(commit, [])));
+      due.push(work(ledger.state.constitution.hash, async () => this.#offer(commit)));
     if (this.#open.standing().name !== "voter") return due;
     if (kits.length > 0) this.#fillRecoverySet(relay);
     relay.accountChannel.storedSets.discardSuperseded();
@@ -209,6 +211,14 @@ export class KitUpkeep {
     for (const { result, proof } of this.#uncopied(unvoted))
       due.push(work(`copy ${result.hash}`, async () => copyEvents(this.#open, proof)));
     return due;
+  }
+
+  #offer(commit: SuccessionLink): void {
+    this.#open.ledger.receive(
+      commit.proof.map(({ bytes }) => bytes),
+      [],
+    );
+    this.#offered.add(commit);
   }
 
   #paths(logs: Logs): readonly Path[] {
