@@ -33,7 +33,7 @@ import type { Sharing } from "./options.ts";
 import type { Packages } from "./packages.ts";
 import { SessionLog, authorsOf } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
-import { guardiansOf, idsOf, isSameSharing, lineageOf, withoutFormer } from "./sharing.ts";
+import { guardiansOf, idsOf, isSameSharing, lineageOf } from "./sharing.ts";
 import { kitVerdicts, kitsOf } from "./kit-records.ts";
 import { packageHash as hashOf, publicPackageOf } from "../../../protocols/shared-key.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
@@ -261,18 +261,11 @@ export class RecoveryLog {
     return recovery && this.#isUnchangedSince(recovery, keyset) ? recovery : undefined;
   }
 
-  /**
-   * Returns the remaining devices that recoveries have added since the key was last reshared. A
-   * recovery by guardians who lack the key does not count: the loss of its device would lose the key.
-   */
-  addedSinceResharing(keyset: string): readonly string[] {
+  /** Returns the adopted recoveries since the key was last reshared. */
+  sinceResharing(keyset: string): readonly AdoptedRecovery[] {
     return this.chronological()
       .flatMap((attempt) => this.adopted(attempt) ?? [])
-      .filter((recovery) => this.#isUnchangedSince(recovery, keyset))
-      .filter(
-        ({ attempt }) => this.isByKit(attempt) || this.#packages.recoverable(keyset) !== undefined,
-      )
-      .flatMap(({ newDevices }) => withoutFormer(this.#context.ledger, newDevices).members);
+      .filter((recovery) => this.#isUnchangedSince(recovery, keyset));
   }
 
   /** A resharing gives the key's entry a new fencing token, so the same token means that there was none. */

@@ -16,8 +16,10 @@
 import { hasRunBefore, releaseOf } from "../../../../runtime/ledger/format-support.ts";
 import type { Sharing } from "../options.ts";
 import { fillToThreshold, idsOf, withoutFormer } from "../sharing.ts";
-import type { KeyContext } from "./context.ts";
+import type { KeyContext, Plan } from "./context.ts";
 import { lacksShare } from "./missing-shares.ts";
+import { completeKeysets, neededShares } from "../kit-records.ts";
+import type { AdoptedRecovery } from "../recovery-log.ts";
 
 /** The first release that reshares a key only to give a recovery's new device a share. */
 const SHARES_EVERY_KEY = 6;
@@ -145,11 +147,33 @@ function lagging({ ledger }: KeyContext): readonly string[] {
 }
 
 /** An upgrade must not change the holders of a key that an earlier release has left alone. */
-function owedDevices({ ledger, recoveries }: KeyContext, keyset: string): readonly string[] {
+function owedDevices(context: KeyContext, keyset: string): readonly string[] {
+  const { ledger, recoveries } = context;
   return recoveries
-    .addedSinceResharing(keyset)
+    .sinceResharing(keyset)
+    .filter((recovery) => isCoveredBy(context, recovery, keyset))
+    .flatMap(({ newDevices }) => withoutFormer(ledger, newDevices).members)
     .filter((id) => releaseOf(ledger, id) >= SHARES_EVERY_KEY)
     .filter((id) => !hasRunBefore(ledger, id, SHARES_EVERY_KEY));
+}
+
+/**
+ * Returns true if such a recovery could have brought the key back, and still can. Otherwise a
+ * higher threshold would let the loss of the new device lose the key.
+ */
+function isCoveredBy(
+  { ledger, recoveries, packages, plans }: KeyContext,
+  { attempt, base }: AdoptedRecovery,
+  keyset: string,
+): boolean {
+  if (recoveries.isByKit(attempt) && completeKeysets(neededShares(ledger)).includes(keyset))
+    return true;
+  const isLaterEntrusting = ({ params }: Plan): boolean =>
+    params.operation === "entrust" &&
+    !params.automatic &&
+    params.height > base.height &&
+    params.keys.some((key) => key.keyset === keyset);
+  return packages.recoverable(keyset) !== undefined && !plans.all().some(isLaterEntrusting);
 }
 
 /** Returns true if the key has lost no holder, is usable, and was not handed over by a recovery. */

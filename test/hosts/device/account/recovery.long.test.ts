@@ -152,8 +152,12 @@ it("leaves an intact key alone that the guardians lack, so that the loss of the 
   await w.close("laptop");
   await w.run((await w.recover("bob", "new", ["laptop"])).recovered, 3 * DAY);
   await w.pass(120);
-  expect(await w.on("new").status()).toMatchObject({
+  const unchanged = {
     keys: [{ hasShare: true }, { keyset: "sig", hasShare: false, threshold: 1 }],
     pending: [],
-  });
+  };
+  expect(await w.on("new").status()).toMatchObject(unchanged);
+  await w.run(w.on("phone").entrust("sig", of(1, "bob")));
+  await w.pass(600);
+  expect(await w.on("new").status()).toMatchObject(unchanged);
 });
