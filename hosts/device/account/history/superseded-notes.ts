@@ -6,7 +6,10 @@ import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
 import { replies } from "../key-change/quorums.ts";
 import { neededShares, sealedShares } from "../kit-records.ts";
 
-/** A removal can retract a holder's latest sealed share, and a kit then needs an earlier sharing again. */
+/**
+ * The sealed shares that stay for each set of holders and threshold. A removal can retract a
+ * holder's notes, and a kit then needs an earlier sharing again.
+ */
 const SHARINGS_KEPT = 3;
 
 /** Returns their hashes. */
@@ -28,8 +31,12 @@ export function supersededNotes(
 function oldShares(ledger: Ledger): readonly SignedEvent[] {
   const series = new Map<string, SignedEvent[]>();
   for (const note of sealedShares.read(ledger)) {
-    const { to, keyset } = note.payload;
-    getOrMake(series, JSON.stringify([note.author, to, keyset]), () => []).push(note);
+    const { to, keyset, members, commitments } = note.payload;
+    getOrMake(
+      series,
+      JSON.stringify([note.author, to, keyset, members, commitments.length]),
+      () => [],
+    ).push(note);
   }
   const earlier = [...series.values()].flatMap((notes) =>
     notes.toSorted((a, b) => b.nonce - a.nonce).slice(SHARINGS_KEPT),
