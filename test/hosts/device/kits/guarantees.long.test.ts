@@ -1,6 +1,6 @@
 /** Who can make a kit, what a dishonest holder or a thief achieves, and what `status()` counts. */
-import { expect, it } from "vitest";
-import { sealedShares } from "../../../../hosts/device/account/kit-records.ts";
+import { expect, it, vi } from "vitest";
+import { sealedShares, issuedKits } from "../../../../hosts/device/account/kit-records.ts";
 import { openDataKeys, openKey } from "../../../../hosts/device/kits/reading/open-keys.ts";
 import { kitSecrets } from "../../../../hosts/device/kits/paper/secrets.ts";
 import { eventsIn } from "../../../../hosts/device/kits/stored/succession.ts";
@@ -17,6 +17,7 @@ import { found } from "../../../runtime/stage.ts";
 import { DAY, HOUR, World } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
 import { deviceOf } from "../parts.ts";
+import { KitSponsor } from "../../../../hosts/device/kits/recovery/sponsor.ts";
 
 const THREE = ["laptop", "phone", "tablet"];
 const never = () => new Promise<boolean>(() => undefined);
@@ -408,4 +409,38 @@ it("gets a channel key that a survivor announces during the cooldown", async () 
   await world.open("laptop");
   await world.pass(DAY + HOUR);
   await check("new");
+}, 120_000);
+
+it("revokes a kit whose thief has added an event to the commit that no ledger admits", async () => {
+  const { world, words, id } = await withKit(["laptop", "phone"], { cooldown: "1h" });
+  await world.close("laptop", "phone");
+  const endorse: KitSponsor["endorse"] = Reflect.get(KitSponsor.prototype, "endorse");
+  const spy = vi.spyOn(KitSponsor.prototype, "endorse").mockImplementation(function (
+    this: KitSponsor,
+    ...attempt
+  ) {
+    const link = endorse.apply(this, attempt);
+    const { ledger, time } = deviceOf(world.home("thief"));
+    const device = { id, signing: deviceOf(world.home("thief")).device.signing };
+    return { ...link, proof: [...link.proof, issuedKits.sign({ ledger, time, device }, {})] };
+  });
+  await enter(world, "thief", words);
+  await world.open("thief");
+  await world.pass(DAY);
+  expect(spy).toHaveBeenCalled();
+  spy.mockRestore();
+  await world.close("thief");
+  for (const name of ["laptop", "phone"]) {
+    world.device(name).policy = { recovery: () => false };
+    await world.open(name);
+  }
+  await world.pass(60);
+  await world.run(
+    world
+      .home("laptop")
+      .revokeKit(id)
+      .catch(() => undefined),
+  );
+  for (const name of ["laptop", "phone"])
+    expect(world.home(name).constitution.former).toMatchObject([{ id }]);
 }, 120_000);
