@@ -40,8 +40,8 @@ export function supersededTest(ledger: Ledger): (session: SessionState) => boole
   return ({ id, protocol, participants, expires }) => {
     const params = sessionOn(ledger, id)?.params;
     if (protocol === keyChangeProtocol.name) return fits(keyPlan, params) && isOldPlan(params);
-    const players = Object.values(participants).flat();
-    if (guardians.some((guardian) => players.includes(guardian.id))) return false;
+    const players = new Set(Object.values(participants).flat());
+    if (guardians.some((guardian) => players.has(guardian.id))) return false;
     switch (protocol) {
       // A plan that resumes finds its key generation by their common expiry.
       case genesisProtocol.name:
