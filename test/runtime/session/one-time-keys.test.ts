@@ -193,9 +193,11 @@ it.each([
 });
 
 it("is needed for sealed steps, and for nothing else", async () => {
-  const start = () => agentOf("alice").start(telling, { participants });
-  expect(start).toThrow(expect.objectContaining({ code: "InvalidState" }));
-  expect(start).toThrow("offerSealingKey");
+  const waiting = agentOf("alice").start(telling, { participants });
+  const timedOut = waiting.result.catch((error: unknown) => error);
+  expect(stage.ledger("alice").state.sessions()).toEqual([]);
+  stage.clock.advance(100_000);
+  expect(await timedOut).toMatchObject({ code: "Timeout", missing: ["alice", "bob"] });
   const plain = {
     teller: scriptOf("teller", say("Word", "")),
     friend: scriptOf("friend", hear("Word", "teller")),
