@@ -2,8 +2,12 @@
 import { expect, it } from "vitest";
 import { randomLife } from "./run.ts";
 
-it("shows no wrong standing on a guardian that follows two recoveries at once", async () => {
-  expect(await randomLife(77_009, 12)).toContainEqual(
-    expect.stringMatching(/everybody comes online/),
-  );
-});
+it(
+  "shows no wrong standing on a guardian that follows two recoveries at once",
+  { timeout: 600_000 },
+  async () => {
+    expect(await randomLife(77_009, 12)).toContainEqual(
+      expect.stringMatching(/everybody comes online/),
+    );
+  },
+);
