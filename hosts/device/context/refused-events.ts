@@ -10,6 +10,8 @@ import type { DeviceContext } from "./device-context.ts";
 
 /** Longer than the pause of any transport before it offers an event again. */
 const QUIET_SECONDS = 12;
+/** The pause between checks of a disk that stays full. */
+const RECHECK_SECONDS = 5;
 
 export class RefusedEvents {
   readonly #open: DeviceContext;
@@ -25,7 +27,7 @@ export class RefusedEvents {
   readonly note = (error: ProtocolError): void => {
     const earlier = this.#outage;
     if (this.#open.closing.aborted) return;
-    this.#checkLater(earlier?.error ?? error);
+    this.#checkLater(earlier?.error ?? error, QUIET_SECONDS);
     if (earlier !== undefined) return;
     this.#open.notify();
     this.#open.options.onError(error);
@@ -42,10 +44,10 @@ export class RefusedEvents {
     ];
   }
 
-  #checkLater(error: ProtocolError): void {
+  #checkLater(error: ProtocolError, seconds: number): void {
     const time = inSeconds(this.#open.clock);
     this.#outage?.cancelCheck();
-    const cancelCheck = time.at(time.epoch() + QUIET_SECONDS, () => this.#check(error));
+    const cancelCheck = time.at(time.epoch() + seconds, () => this.#check(error));
     this.#outage = { error, cancelCheck };
   }
 
@@ -55,7 +57,7 @@ export class RefusedEvents {
     try {
       requireSpace(storage.disk.files, `${options.folder}/keys`);
     } catch {
-      return this.#checkLater(error);
+      return this.#checkLater(error, RECHECK_SECONDS);
     }
     this.#outage = undefined;
     this.#open.notify();
