@@ -4,15 +4,17 @@ import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { TimeSource } from "../../../runtime/index.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { FollowUp } from "./follow-up.ts";
+import type { FollowUp, PendingWork } from "./follow-up.ts";
 import type { Reconciler } from "./reconcile.ts";
 import type { DeviceStanding } from "./standing.ts";
 
 export interface AccountReconciler extends Pick<
   Reconciler,
-  "show" | "shown" | "pending" | "wake" | "retry" | "watch"
+  "show" | "shown" | "wake" | "retry" | "watch"
 > {
   readonly add: (followUp: FollowUp) => void;
+  /** Lists the account's due work, and the waits added with `show`. */
+  readonly pending: () => Promise<readonly PendingWork[]>;
   /**
    * Waits for a condition, checking it each time that the reconciler wakes.
    * @returns false if the deadline comes first
@@ -49,7 +51,7 @@ export function accountReconciler(
     add: (followUp) => reconciler.add(followUp, "account"),
     show: (describe) => reconciler.show(describe),
     shown: () => reconciler.shown(),
-    pending: () => reconciler.pending(),
+    pending: async () => [...(await reconciler.pending("account")), ...reconciler.shown()],
     wake: () => reconciler.wake(),
     retry: () => reconciler.retry(),
     watch: changes.watch,

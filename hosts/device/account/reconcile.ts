@@ -103,13 +103,14 @@ export class Reconciler {
     this.wake();
   }
 
-  /** Lists the work that is due for the device's membership, also while it cannot run yet, and the waits added with `show`. */
-  async pending(): Promise<readonly PendingWork[]> {
+  /** Lists the work that is due for the device's membership, also while it cannot run yet. */
+  async pending(of: Owner): Promise<readonly PendingWork[]> {
     const { membership } = this.#options.standing();
     const due: PendingWork[] = [];
-    for (const task of this.#tasks.keys())
-      if (task.followUp.on.includes(membership)) due.push(...(await task.pending()));
-    return [...due, ...this.shown()];
+    for (const [task, owner] of this.#tasks)
+      if (owner === of && task.followUp.on.includes(membership))
+        due.push(...(await task.pending()));
+    return due;
   }
 
   /** Lists the waits added with `show`. */

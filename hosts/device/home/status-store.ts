@@ -159,7 +159,9 @@ export class StatusStore {
     const open = this.#open;
     this.#next = undefined;
     try {
-      const status = statusOf(this.#sources, await open.account.status());
+      const account = await open.account.status();
+      const pending = [...account.pending, ...(await open.reconciler.pending("device"))];
+      const status = statusOf(this.#sources, { ...account, pending });
       const text = JSON.stringify(status);
       this.#isStale &&= !this.#isUpToDate();
       if (text === this.#publishedJson && isUnmodified(this.#current.value, text))

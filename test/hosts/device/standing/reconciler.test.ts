@@ -68,7 +68,9 @@ it("lists the work that waits for the end of a restore", async () => {
   const { reconciler } = scene(is.restoring);
   reconciler.add(task("reshare", ON_VOTERS));
   reconciler.add({ ...task("kit", ON_VOTERS), pending: () => [] });
-  expect(await reconciler.pending()).toEqual([{ kind: "reshare", subject: "it", waitingFor: [] }]);
+  expect(await reconciler.pending("device")).toEqual([
+    { kind: "reshare", subject: "it", waitingFor: [] },
+  ]);
 });
 
 it("derives only one task's work after a change that it alone watches, and keeps the others' timers", async () => {
