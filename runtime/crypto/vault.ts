@@ -11,6 +11,7 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { concatBytes, equalBytes, lengthPrefixed, utf8ToBytes } from "./hash.ts";
 import { opensslHashes } from "../platform/node/index.ts";
 import { newerFormat } from "../format.ts";
+import { givingWay } from "../time/give-way.ts";
 
 const KEY_BYTES = 32;
 const NONCE_BYTES = 24;
@@ -120,8 +121,14 @@ export async function passphraseKeyAsync(
   signal?: AbortSignal,
 ): Promise<Uint8Array> {
   const secret = secretOf(passphrase, salt);
-  const options = { ...SCRYPT, asyncTick: SLICE_MS, onProgress: () => signal?.throwIfAborted() };
-  return (opensslHashes()?.scryptAsync ?? scryptAsync)(secret, salt, options);
+  const derive = opensslHashes()?.scryptAsync ?? scryptAsync;
+  return givingWay((giveWay) => {
+    const onProgress = (): void => {
+      signal?.throwIfAborted();
+      giveWay();
+    };
+    return derive(secret, salt, { ...SCRYPT, asyncTick: SLICE_MS, onProgress });
+  });
 }
 
 function secretOf(passphrase: string, salt: Uint8Array): Uint8Array {

@@ -70,10 +70,10 @@ async function invitationCode(change: () => boolean | Promise<boolean>): Promise
   return (await desk.invite()).code;
 }
 
-it("a page paints and takes input while scrypt runs, and a busy page does not starve it", async () => {
+it("a page paints, takes input and fires timers while scrypt runs, and a busy page does not starve it", async () => {
   const [page] = await tabs();
   await page.exposeFunction("press", () => page.keyboard.press("a"));
-  const { key, frames, presses } = await page.evaluate(async (text) => {
+  const { key, timers, frames, presses } = await page.evaluate(async (text) => {
     const { port1, port2 } = new MessageChannel();
     port1.addEventListener("message", () => port2.postMessage(0));
     port1.start();
@@ -87,11 +87,11 @@ it("a page paints and takes input while scrypt runs, and a busy page does not st
       requestAnimationFrame(paint);
     };
     requestAnimationFrame(paint);
-    const [derived] = await unlocking.derive(text);
-    return { key: derived, ...counts };
+    const [derived, fired] = await unlocking.derive(text);
+    return { key: derived, timers: fired, ...counts };
   }, passphrase);
   expect(key).toBe(KEY);
-  expect(Math.min(frames, presses)).toBeGreaterThan(2);
+  expect(Math.min(timers, frames, presses)).toBeGreaterThan(2);
 });
 
 it("without a scheduler, scrypt pauses too", async () => {
