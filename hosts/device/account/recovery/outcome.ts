@@ -146,6 +146,7 @@ export class RecoveryOutcomes {
       .some(
         (one) =>
           (this.#outcomes.get(one.id) ?? "adopted") === "adopted" &&
+          !this.#hasNothingToAdopt(one) &&
           this.#endorsedBase(one)?.hash === ledger.state.constitution.hash &&
           recoveries.isAuthentic(one),
       );
@@ -198,15 +199,8 @@ export class RecoveryOutcomes {
     if (this.#hasFinalOutcome(attempt)) return undefined;
     if (!recoveries.isCommitted(attempt)) return this.#dueRollback(attempt);
     const { constitution } = ledger.state;
-    const { add, remove } = attempt.params;
-    // If the recovery's new device is already a voter, or was removed since, there is nothing to
-    // adopt.
-    if (
-      add.some((one) =>
-        idsOf([...constitution.voters, ...constitution.former]).includes(one.device),
-      )
-    )
-      return undefined;
+    const { remove } = attempt.params;
+    if (this.#hasNothingToAdopt(attempt)) return undefined;
     // A kit's new device first takes the keys. `KitRecovery` then erases the seed, and wakes this work.
     if (this.#context.kits.hasSeed()) return undefined;
     const admissionBase = this.#baseIfJustAdmitted(attempt);
@@ -233,6 +227,15 @@ export class RecoveryOutcomes {
     return isGuardian
       ? () => this.#adopt(attempt, base)
       : () => this.#askUserThenAdopt(attempt, base);
+  }
+
+  /**
+   * Returns true if the recovery's new device is already a voter, or was removed since. No user is
+   * asked about such an attempt, so no vote may wait for it: a thief with a kit's words can write one.
+   */
+  #hasNothingToAdopt({ params }: RecoveryAttempt): boolean {
+    const { voters, former } = this.#context.ledger.state.constitution;
+    return params.add.some(({ device }) => idsOf([...voters, ...former]).includes(device));
   }
 
   /**

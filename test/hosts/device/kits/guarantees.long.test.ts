@@ -13,6 +13,7 @@ import { RelayChannel, logIdOf } from "../../../../hosts/device/network/channel/
 import { systemEntropy } from "../../../../runtime/crypto/system-entropy.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
 import { scalars } from "../../../../runtime/crypto/ristretto.ts";
+import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 import { found } from "../../../runtime/stage.ts";
 import { DAY, HOUR, World } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
@@ -409,6 +410,32 @@ it("gets a channel key that a survivor announces during the cooldown", async () 
   await world.open("laptop");
   await world.pass(DAY + HOUR);
   await check("new");
+}, 120_000);
+
+it("revokes a kit whose thief has committed a recovery to a device that already votes", async () => {
+  const { world, home, words, id } = await withKit(["laptop", "phone"], { cooldown: "1h" });
+  const open = deviceOf(world.home("phone"));
+  const stop = new AbortController();
+  const sponsor = new KitSponsor(open, {
+    id,
+    secrets: kitSecrets(seedOf(words)),
+    off: stop.signal,
+    publish: async () => undefined,
+    commit: () => new Promise(() => undefined),
+  });
+  const { session, result } = await world.run(sponsor.start([]));
+  result.catch(() => undefined);
+  stop.abort();
+  const { hash: base } = home.constitution;
+  const claim = { session: session.id, base, recovered: base, commitments: [], number: 1 };
+  endorsements.write(
+    { ledger: open.ledger, time: open.time, device: sponsor.device },
+    { ...claim, proof: new Uint8Array(64) },
+  );
+  await world.settle();
+  expect((await home.status()).recoveries).toMatchObject([{ add: ["phone"] }]);
+  await world.run(home.revokeKit(id), HOUR);
+  expect(home.constitution.former).toMatchObject([{ id }]);
 }, 120_000);
 
 it("revokes a kit whose thief has added an event to the commit that no ledger admits", async () => {
