@@ -32,10 +32,10 @@ import { Sponsor } from "./operations/sponsor.ts";
 import { Tickets } from "./operations/tickets.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 import { reportOutdatedMembers } from "./outdated.ts";
-import { ON_MEMBERS } from "./follow-up.ts";
+import { ON_MEMBERS, ON_VOTERS } from "./follow-up.ts";
 import type { Reconciler } from "./reconcile.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
-import { rivalRecovery } from "./recovery/rival.ts";
+import { pendingVote, rivalRecovery } from "./recovery/rival.ts";
 import type { DataKeys } from "./secrets/data-keys.ts";
 import { standingOf } from "./standing.ts";
 import type { DeviceStanding, OwnRecords } from "./standing.ts";
@@ -179,5 +179,12 @@ function start(context: KeyContext, operations: Operations): void {
   // Keep counter values and lock tokens from repeating after a restore or a recovery.
   startHighMarks(context);
   reconciler.add({ kind: "record", on: ON_MEMBERS, due: () => dueShareReports(context) });
+  // The keeper casts the vote, so this task only shows why it waits.
+  reconciler.add({
+    kind: "vote",
+    on: ON_VOTERS,
+    due: () => [],
+    pending: () => pendingVote(context, operations.recovering.outcomes),
+  });
   context.kits.start();
 }

@@ -24,6 +24,7 @@ import type { CallOptions } from "../account/calls.ts";
 import { askPolicy, recoveryCooldown } from "../account/policy.ts";
 import type { PendingWork } from "../account/follow-up.ts";
 import { requireVotes } from "../account/outdated.ts";
+import { whyVoteWaits } from "../account/recovery/rival.ts";
 import { closedError, whileMember } from "../account/refusal.ts";
 import type { Standing } from "../account/standing.ts";
 import { devicesAhead } from "./left-behind.ts";
@@ -89,7 +90,7 @@ export class Losses {
       open.ledger.subscribe(() => open.notify(), { session });
     open.watch(() => this.#advanceReports());
     // The reporter signs only once it has read the relay.
-    open.backlog.watch(() => this.#pending().length > 0 && open.notify());
+    open.backlog.watch(() => this.#unsigned().length > 0 && open.notify());
     const adoptions = (): readonly Adoption[] => this.#adoptions();
     open.reconciler.add({
       kind: "removal",
@@ -126,13 +127,20 @@ export class Losses {
    * first, and then the reporter.
    */
   #pending(): readonly PendingWork[] {
-    return this.#pendingOrConfirmed()
-      .filter(({ outcome }) => outcome === undefined)
-      .map(({ lost, reporter, witness, witnessed }) => ({
-        kind: "removal",
-        subject: lost,
-        waitingFor: [witnessed === undefined ? witness : reporter],
-      }));
+    const { account, device } = this.#open;
+    return this.#unsigned().map(({ lost, reporter, witness, witnessed }) => {
+      const work = { kind: "removal", subject: lost };
+      if (witnessed === undefined) return { ...work, waitingFor: [witness] };
+      const error =
+        reporter === device.id ? whyVoteWaits(account, account.recovering.outcomes) : undefined;
+      return error === undefined
+        ? { ...work, waitingFor: [reporter] }
+        : { ...work, waitingFor: [], error };
+    });
+  }
+
+  #unsigned(): readonly Loss[] {
+    return this.#pendingOrConfirmed().filter(({ outcome }) => outcome === undefined);
   }
 
   /** Reports a device as lost, and waits until the account has removed it. */

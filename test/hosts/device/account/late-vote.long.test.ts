@@ -8,6 +8,13 @@ import { enter, makeKit } from "../kits/scene.ts";
 
 const three = ["laptop", "phone", "tablet"];
 
+const heldVote = (cause: "relay" | "recovery") => ({
+  kind: "vote",
+  subject: "the next membership",
+  waitingFor: [],
+  error: expect.stringContaining(cause === "relay" ? "read the relay" : "isWanted") as unknown,
+});
+
 /** The tablet crashes just after it has said that it is ready to vote. */
 async function withoutLastVote(before?: (w: Scene) => Promise<unknown>) {
   const w = await Scene.create(three, ["bob", "carol"]);
@@ -104,6 +111,28 @@ it.each([[{}], [{ cooldown: "1h" }]] as const)(
   },
 );
 
+it("shows that its vote waits for the relay, and casts it on reconnecting", async () => {
+  // With a kit, the vote also waits for the first page of the succession on the new connection.
+  const w = await withoutLastVote((scene) => makeKit(scene, "laptop"));
+  await w.close("laptop", "phone", "bob", "carol");
+  // The tablet reads the end of the round, and stops before it can vote.
+  w.offline("tablet");
+  (await w.open("tablet")).account.keeper.close();
+  w.online("tablet");
+  await w.pass(120);
+  expect(w.home("tablet").constitution.former).toHaveLength(0);
+  await w.close("tablet");
+  w.offline("tablet");
+  const tablet = await w.open("tablet");
+  await w.pass(HOUR);
+  expect(tablet.constitution.former).toHaveLength(0);
+  expect((await tablet.status()).pending).toContainEqual(heldVote("relay"));
+  w.online("tablet");
+  await w.pass(120);
+  expect(tablet.constitution.former).toMatchObject([{ id: "carol" }]);
+  expect((await tablet.status()).pending).not.toContainEqual(heldVote("relay"));
+});
+
 it("casts its vote once its user has refused the recovery", async () => {
   const w = await withoutLastVote();
   await w.close("laptop", "phone");
@@ -112,6 +141,8 @@ it("casts its vote once its user has refused the recovery", async () => {
   await w.pass(3 * DAY);
   w.device("tablet").policy = { recovery: () => w.sleep(600).then(() => false) };
   await w.open("tablet");
+  await w.pass(60);
+  expect((await w.home("tablet").status()).pending).toContainEqual(heldVote("recovery"));
   await w.pass(HOUR);
   expect(w.device("tablet").errors.splice(0).join()).toContain("has not agreed");
   expect(w.home("tablet").constitution.former).toMatchObject([{ id: "carol" }]);
@@ -136,6 +167,12 @@ it("follows a recovery instead of completing its own report of the same loss", a
   await w.pass(3 * DAY);
   w.device("laptop").policy = { recovery: () => w.sleep(600).then(() => true) };
   await w.open("laptop");
+  await w.pass(60);
+  expect((await w.home("laptop").status()).pending).toContainEqual({
+    ...heldVote("recovery"),
+    kind: "removal",
+    subject: "tablet",
+  });
   await w.pass(HOUR);
   expect(w.home("laptop").constitution.hash).toBe(w.home("new").constitution.hash);
 });
