@@ -4,6 +4,7 @@ import { DAY } from "../world/world.ts";
 import { MAIL, Scene, of } from "./scene.ts";
 import { postpone } from "../../../../hosts/device/account/key-change/postponed.ts";
 import { AccountChannel } from "../../../../hosts/device/network/channel/account-channel.ts";
+import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { deviceOf } from "../parts.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
@@ -178,6 +179,46 @@ it("asks before a device that claims a postponement brings back a guardian that 
   await w.pass(DAY);
   expect(await guardiansOfKey(w)).toEqual(["bob", "cy"]);
   expect(asked).toHaveLength(3);
+});
+
+it("asks again about guardians that the user once approved, after the plan that dropped them is archived", async () => {
+  const w = await Scene.create(["phone", "laptop"], ["bob", "cy"]);
+  const phone = w.home("phone");
+  await w.run(phone.makeKey("dkd", of(1, "phone")));
+  await w.run(phone.entrust("dkd", of(1, "bob")));
+  await w.answerWith("laptop", () => true);
+  // The laptop's user approves a key for bob, and then its replacement for cy.
+  await w.run(phone.makeKey("sig", of(1, "phone")));
+  await w.run(phone.entrust("sig", of(1, "cy")));
+  await w.close("bob", "cy");
+  await w.run(phone.replaceKey("sig"));
+  // Without `policy.keyChange`, the laptop only votes, which approves no guardians.
+  await w.close("laptop");
+  await w.open("laptop");
+  for (const _ of [2, 3]) await w.run(phone.replaceKey("sig"));
+  await w.settle();
+  const asked = await w.answerWith("laptop", () => false);
+  const plans = deviceOf(w.home("laptop")).account.plans.all();
+  expect(plans.filter(({ params }) => params.operation === "replace").length).toBeLessThan(3);
+
+  const { groupKey, packageHash, threshold } = deviceOf(phone).account.keys.require("sig");
+  const never = (): Promise<void> => new Promise(() => undefined);
+  phone.account.agent.start(keyChangeProtocol, {
+    participants: { proposer: "phone" },
+    params: {
+      operation: "entrust",
+      keys: [{ keyset: "sig", ...of(1, "bob"), before: { groupKey, packageHash, threshold } }],
+      remove: [],
+      asked: ["phone", "laptop"],
+      height: phone.constitution.height,
+      deadline: 2 ** 40,
+      pace: 1,
+      automatic: true,
+    },
+    inputs: { awaitConsent: never, apply: never },
+  });
+  await w.settle();
+  expect(asked.flatMap(({ keys }) => keys.map(({ after }) => after))).toContainEqual(of(1, "bob"));
 });
 
 it("gives a replaced key to the guardians that visit, once the wait for all of them is over", async () => {
