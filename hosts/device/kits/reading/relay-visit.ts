@@ -50,7 +50,7 @@ export class RelayVisit {
     which: "messages" | "repeated" = "messages",
   ): Promise<readonly Uint8Array[]> {
     const log = this.#log(key, name);
-    await this.#until(() => log.isCurrent).finally(log.close);
+    await this.#until(() => log.state !== "reading").finally(log.close);
     const { length } = log.repeated;
     this.#ends.push(`${name} ${length} ${sha256Hex(log.repeated.at(-1) ?? new Uint8Array())}`);
     return log[which];

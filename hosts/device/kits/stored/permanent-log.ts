@@ -12,10 +12,11 @@ export class PermanentLog {
   repeated: Uint8Array[] = [];
   /** Counts the times that the relay has lost messages. */
   losses = 0;
-  /** True if the last page reached the log's end. */
-  isCurrent = false;
-  /** True from a reconnection until its first page, while the relay may have messages that `isCurrent` knows nothing of. */
-  isStale = false;
+  /**
+   * `current` if the last page reached the log's end, and otherwise `reading`. A reconnection makes a
+   * current copy `stale` until the next page, since the relay may have got more messages meanwhile.
+   */
+  state: "reading" | "current" | "stale" = "reading";
   readonly close: () => void;
   readonly #logs: LogClient;
   readonly #key: Uint8Array;
@@ -30,7 +31,9 @@ export class PermanentLog {
     this.#key = key;
     const channel = this.#channel(key, "");
     this.#id = channel.document(name);
-    const unwatch = logs.onConnect(() => (this.isStale = true));
+    const unwatch = logs.onConnect(() => {
+      if (this.state === "current") this.state = "stale";
+    });
     const stop = logs.read(this.#id, "", ({ messages, isGap, isCurrent }) => {
       if (isGap) {
         this.messages = [];
@@ -45,8 +48,7 @@ export class PermanentLog {
         if (!this.has(message)) this.messages.push(message);
         this.#hashes.add(sha256Hex(sealed)).add(sha256Hex(message));
       }
-      this.isCurrent = isCurrent;
-      this.isStale = false;
+      this.state = isCurrent ? "current" : "reading";
       onPage();
     });
     this.close = () => {

@@ -102,8 +102,7 @@ export class KitUpkeep {
     const client = relay?.client.logs?.();
     if (client?.isConnected() !== true || kitsOf(ledger).length === 0) return false;
     const logs = this.#logs;
-    if (logs?.client !== client || !logs.succession.isCurrent || logs.succession.isStale)
-      return true;
+    if (logs?.client !== client || logs.succession.state !== "current") return true;
     const unoffered = this.#unvoted(this.#paths(logs)).filter((link) => !this.#offered.has(link));
     return unoffered.some((link) => this.#isUnknownCommit(link));
   }
@@ -138,8 +137,8 @@ export class KitUpkeep {
     const logs = this.#logs?.client === relay.client.logs?.() ? this.#logs : undefined;
     const cardLog = logs?.cards.get(kit.id);
     const sealedKeys = this.#sealedKeys.get(channelDigest(kit, relay));
-    if (logs?.succession.isCurrent !== true || cardLog?.isCurrent !== true || !sealedKeys)
-      return undefined;
+    if (logs === undefined || cardLog === undefined || sealedKeys === undefined) return undefined;
+    if (logs.succession.state === "reading" || cardLog.state === "reading") return undefined;
     const links = this.#linksIn(logs);
     const [first, anchor] = [
       ledger.account,
@@ -180,7 +179,7 @@ export class KitUpkeep {
     });
     if (unsealed !== undefined)
       return [work(this.#digest(unsealed, relay), () => this.#sealKeys(unsealed, relay))];
-    if (![logs.succession, ...logs.cards.values()].every(({ isCurrent }) => isCurrent))
+    if ([logs.succession, ...logs.cards.values()].some(({ state }) => state === "reading"))
       return undefined;
     const due: DueWork[] = [];
     const { complete: before = [], rereadAt = time.epoch() } = this.#lastSeen.load() ?? {};
