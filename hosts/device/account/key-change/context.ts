@@ -75,6 +75,14 @@ export function generatesKey({ operation }: KeyPlan): boolean {
 }
 
 /**
+ * Returns false for a `replace`, which must not be carried out twice. Its new key may exist, and
+ * replacing that again would lose the keys derived from it.
+ */
+export function isResumable({ operation }: KeyPlan): boolean {
+  return operation !== "replace";
+}
+
+/**
  * Returns true if the plan changes an existing key of the devices, which needs the `resharing`
  * lock. Generating a new key (`make`) and giving shares to guardians (`entrust`) do not.
  */

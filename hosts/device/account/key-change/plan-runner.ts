@@ -12,7 +12,7 @@ import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { requireCurrent } from "../outdated.ts";
 import type { Need } from "../outdated.ts";
 import { whileMember } from "../refusal.ts";
-import { WEEK } from "./context.ts";
+import { WEEK, isResumable } from "./context.ts";
 import type { KeyContext } from "./context.ts";
 import { PlanSteps } from "./plan-steps.ts";
 import type { Caller, Execute } from "./plan-steps.ts";
@@ -74,8 +74,7 @@ export class PlanRunner {
       inputs: this.actions({ ...options, onLeaverNeeded: () => (leaver.isNeeded = true) }),
       signal,
     });
-    // A `replaceKey` may have made its key already, and must not make a second one.
-    if (plan.operation !== "replace") this.#keepRunning(run);
+    if (isResumable(plan)) this.#keepRunning(run);
     try {
       await run.result;
     } catch (error) {

@@ -7,7 +7,7 @@ import type { SessionRun } from "../../../../runtime/index.ts";
 import { declineIfImpersonated, onlineMembers } from "../context.ts";
 import type { DueWork } from "../follow-up.ts";
 import { idsOf } from "../sharing.ts";
-import { ROUND_TRIP, takesLock } from "./context.ts";
+import { ROUND_TRIP, isResumable, takesLock } from "./context.ts";
 import type { KeyContext } from "./context.ts";
 import { PlanRunner } from "./plan-runner.ts";
 import { hasConsented } from "./quorums.ts";
@@ -35,13 +35,12 @@ export class Proposer {
   start(): void {
     const context = this.#context;
     const { agent, reconciler, plans, time } = context;
-    // A `replaceKey` that already had consent is not resumed. Its new key may exist, and replacing
-    // that again would lose the keys derived from it.
+    // A plan that still lacks consent has done nothing yet, so it can always continue.
     const unresumable = plans
       .open(time.epoch())
       .filter(
         (plan) =>
-          plan.params.operation === "replace" &&
+          !isResumable(plan.params) &&
           planBlockers(context, plan, hasConsented(context, plan)).length === 0,
       );
     this.#keepRunning = respondAndResume(context, keyChangeProtocol, async (invitation) => {
@@ -53,7 +52,7 @@ export class Proposer {
       // Resuming a plan writes no event that would wake the reconciler, and a stalled plan may need
       // restarting.
       reconciler.wake();
-      return params.operation === "replace" ? undefined : run;
+      return isResumable(params) ? run : undefined;
     });
     reconciler.add({ kind: "key-change", on: ON_MEMBERS, due: () => pendingPlans(context) });
   }
