@@ -166,8 +166,11 @@ function isCoveredBy(
   { attempt, base }: AdoptedRecovery,
   keyset: string,
 ): boolean {
-  if (recoveries.isByKit(attempt) && completeKeysets(neededShares(ledger)).includes(keyset))
-    return true;
+  // A kit that is made later must not revive the recovery, and so raise the threshold unasked.
+  const sealed = recoveries.isByKit(attempt)
+    ? neededShares(ledger).filter(({ note }) => idsOf(base.members).includes(note.payload.to))
+    : [];
+  if (completeKeysets(sealed).includes(keyset)) return true;
   const isLaterEntrusting = ({ params }: Plan): boolean =>
     params.operation === "entrust" &&
     !params.automatic &&

@@ -129,6 +129,24 @@ it("leaves a key with its holders if the new device was restored on version 0.5"
     });
 }, 120_000);
 
+it("gives a recovered device no share of an intact key once the kit is revoked", async () => {
+  // Three of the four voters can revoke the kit while the key's only holder is closed.
+  const { world, home, words, id } = await withKit(["phone", "laptop", "tablet"]);
+  await world.run(home.makeKey("dkd", { members: ["phone"], threshold: 1 }));
+  await lose(world, "phone");
+  const recovered = await recoverWith(world, "new", words, { lost: [] });
+  const resharing = { kind: "reshare", subject: "dkd", waitingFor: ["phone"] };
+  expect((await recovered.status()).pending).toContainEqual(resharing);
+  await world.run(recovered.revokeKit(id));
+  await world.open("phone");
+  await world.pass(600);
+  const unchanged = { keys: [{ members: ["phone"], threshold: 1 }], pending: [] };
+  expect(await statusOf(world, "phone")).toMatchObject(unchanged);
+  await makeKit(world, "phone");
+  await world.pass(600);
+  expect(await statusOf(world, "phone")).toMatchObject(unchanged);
+}, 120_000);
+
 it("works beside guardians in both orders, and returns a key that they lacked", async () => {
   const { world, home, words } = await withKit(["phone"], { threshold: 1, guardians: ["bob"] });
   await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));
