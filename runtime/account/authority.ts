@@ -65,18 +65,17 @@ export class Authority {
   /**
    * The constitutions under which votes are admitted, by hash. It includes both sides of a fork.
    */
-  #known: ReadonlyMap<string, Constitution>;
+  #known = new Map<string, Constitution>();
   /** The current constitution and its known ancestors, by hash. */
-  #lineage: ReadonlyMap<string, Constitution>;
-  #memberStatuses: ReadonlyMap<string, string>;
+  #lineage = new Map<string, Constitution>();
+  /** The hash at which the lineage breaks off, unless it reaches the account's first constitution. */
+  #firstUnknownAncestor: string | undefined;
   #constitution: Constitution;
 
   constructor(roster: AccountRoster) {
     this.#roster = roster;
     this.#constitution = roster.constitution;
-    this.#known = this.#allKnown();
-    this.#lineage = this.#ancestors();
-    this.#memberStatuses = memberStatuses(roster.constitution);
+    this.#recompute();
   }
 
   /** The current constitution. */
@@ -119,8 +118,10 @@ export class Authority {
     if (left > 0) votes.set(by, left);
     else votes.delete(by);
     if (votes.size === 0) candidates.delete(successor.hash);
-    if (isAdded && votes.size < (this.#known.get(on)?.quorum ?? 0)) return undefined;
-    return this.#recompute();
+    if (!isAdded) return this.#recompute();
+    const base = this.#known.get(on);
+    if (base === undefined) return [];
+    return votes.size < base.quorum ? undefined : this.#advance(base);
   }
 
   /**
@@ -132,12 +133,13 @@ export class Authority {
     return this.#recompute();
   }
 
-  /** The elected constitutions that compete with one that this replica has adopted. */
+  /** The elected constitutions that compete with one that this replica has adopted, latest first. */
   get rivals(): readonly Constitution[] {
     return [...this.#lineage.values()]
       .filter(({ hash }) => hash !== this.#constitution.hash)
       .flatMap((at) => this.#elected(at))
-      .filter(({ hash }) => !this.#lineage.has(hash));
+      .filter(({ hash }) => !this.#lineage.has(hash))
+      .sort((a, b) => b.height - a.height);
   }
 
   /**
@@ -145,21 +147,41 @@ export class Authority {
    * whose status changed, and the hashes of constitutions that became known or unknown.
    */
   #recompute(): readonly string[] {
-    const known = this.#known;
-    const statusesBefore = this.#memberStatuses;
-    this.#known = this.#allKnown();
-    let next: Constitution | undefined = this.#roster.constitution;
-    for (; next !== undefined; next = this.#successor(next)) this.#constitution = next;
-    this.#lineage = this.#ancestors();
-    this.#memberStatuses = memberStatuses(this.#constitution);
-    const memberIds = new Set([...statusesBefore.keys(), ...this.#memberStatuses.keys()]);
+    const before = this.#known;
+    const { constitution, earlier } = this.#roster;
+    this.#known = new Map();
+    const learnt = this.#learn([constitution, ...earlier]);
+    const changedMembers = this.#follow(constitution);
+    this.#lineage = new Map();
+    this.#trace(this.#constitution);
     return [
-      ...[...this.#known.keys()].filter((hash) => !known.has(hash)),
-      ...[...known.keys()].filter((hash) => !this.#known.has(hash)),
-      ...[...memberIds]
-        .filter((id) => statusesBefore.get(id) !== this.#memberStatuses.get(id))
-        .sort(),
+      ...learnt.filter((hash) => !before.has(hash)),
+      ...[...before.keys()].filter((hash) => !this.#known.has(hash)),
+      ...changedMembers,
     ];
+  }
+
+  /**
+   * Like `#recompute`, after an election under `on`. That takes nothing back, so this visits only
+   * what is new, and loading a ledger stays linear.
+   */
+  #advance(on: Constitution): readonly string[] {
+    const learnt = this.#learn(this.#elected(on));
+    const changedMembers = this.#follow(this.#constitution);
+    this.#trace(this.#constitution);
+    // A device that has joined late learns its roster's ancestors from their votes.
+    this.#trace(this.#known.get(this.#firstUnknownAncestor ?? ""));
+    return [...learnt, ...changedMembers];
+  }
+
+  /** Adopts the last elected descendant of `start`, and returns the ids of members whose status changed. */
+  #follow(start: Constitution): readonly string[] {
+    const before = memberStatuses(this.#constitution);
+    let next: Constitution | undefined = start;
+    for (; next !== undefined; next = this.#successor(next)) this.#constitution = next;
+    const after = memberStatuses(this.#constitution);
+    const ids = new Set([...before.keys(), ...after.keys()]);
+    return [...ids].filter((id) => before.get(id) !== after.get(id)).sort();
   }
 
   /** Picks the elected successor of `at`, preferring one that this replica has already adopted. */
@@ -179,28 +201,29 @@ export class Authority {
   }
 
   /**
-   * Collects the roster's constitutions and all their elected descendants. A proposal without a
-   * quorum is left out, so that no votes are admitted under it.
+   * Makes these constitutions and all their elected descendants known, and returns the new hashes. A
+   * proposal without a quorum is left out, so that no votes are admitted under it.
    */
-  #allKnown(): ReadonlyMap<string, Constitution> {
-    const { constitution, earlier } = this.#roster;
-    const known = new Map<string, Constitution>();
-    const open = [constitution, ...earlier];
+  #learn(constitutions: readonly Constitution[]): readonly string[] {
+    const learnt: string[] = [];
+    const open = [...constitutions];
     for (let next = open.pop(); next !== undefined; next = open.pop()) {
-      if (known.has(next.hash)) continue;
-      known.set(next.hash, next);
+      if (this.#known.has(next.hash)) continue;
+      this.#known.set(next.hash, next);
+      learnt.push(next.hash);
       open.push(...this.#elected(next));
     }
-    return known;
+    return learnt;
   }
 
-  #ancestors(): ReadonlyMap<string, Constitution> {
-    const lineage = new Map<string, Constitution>();
-    for (let at: Constitution | undefined = this.#constitution; at !== undefined;) {
-      lineage.set(at.hash, at);
-      at = at.previous === undefined ? undefined : this.#known.get(at.previous);
+  /** Adds a constitution and its known ancestors to the lineage. */
+  #trace(start: Constitution | undefined): void {
+    for (let at = start; at !== undefined && !this.#lineage.has(at.hash);) {
+      this.#lineage.set(at.hash, at);
+      const { previous } = at;
+      at = previous === undefined ? undefined : this.#known.get(previous);
+      if (at === undefined) this.#firstUnknownAncestor = previous;
     }
-    return lineage;
   }
 }
 
