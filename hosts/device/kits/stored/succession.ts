@@ -10,10 +10,11 @@ import { recoveryParams } from "../../../../protocols/recovery/context.ts";
 import { successionFault } from "../../../../runtime/account/amendment.ts";
 import { constitutionDocument } from "../../../../runtime/account/constitution-schema.ts";
 import { constitutionOf, plainConstitution } from "../../../../runtime/account/constitution.ts";
+import { isPayloadOf } from "../../../../runtime/account/events.ts";
+import { successorIn } from "../../../../runtime/account/successor.ts";
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import {
   EVENT_LIMITS,
-  assumeSigned,
   eventHash,
   isSignedBy,
   readEvent,
@@ -55,6 +56,9 @@ const verdicts = new WeakMap<SuccessionLink, boolean>();
 /** Caches `isVoteFor` by the two constitutions' hashes, since a device builds the missing links after every event. */
 const checkedVotes = new WeakMap<SignedEvent, Map<string, boolean>>();
 
+/** The change of each vote that a ledger has admitted. Admission has checked both the vote and the change. */
+const admittedVotes = new WeakMap<SignedEvent, string>();
+
 export function encodeLink({ admitted, result, proof }: SuccessionLink): Uint8Array {
   return encode({
     version: 2,
@@ -77,12 +81,20 @@ export function readLink(message: Uint8Array, ledger?: Ledger): SuccessionLink |
   };
 }
 
-/** Returns the ledger's own object for a vote, whose signature it checked on admission. */
+/** Returns the ledger's own object for a vote on a constitution. */
 function admittedVote(ledger: Ledger, bytes: Uint8Array): SignedEvent | undefined {
   const vote = ledger.get(eventHash(bytes));
-  if (vote?.authorization.kind !== "vote") return undefined;
-  assumeSigned(vote, vote.authorization.key);
+  if (vote?.type !== "AdoptConstitution" || vote.authorization.kind !== "vote") return undefined;
+  const before = ledger.state.past(vote.authorization.constitution);
+  if (before !== undefined && isPayloadOf(vote.type, vote.payload)) {
+    const after = successorIn(vote.payload, () => before);
+    admittedVotes.set(vote, changeKey(before, after));
+  }
   return vote;
+}
+
+function changeKey(before: Constitution, after: Constitution): string {
+  return before.hash + after.hash;
 }
 
 /** Decodes the well-formed events, without checking their signatures. */
@@ -156,8 +168,10 @@ function isProven(before: Constitution, link: SuccessionLink): boolean {
   const { admitted, result, proof } = link;
   const eventsOf = (session: string): readonly SignedEvent[] =>
     proof.filter((event) => event.session === session);
+  const next = admitted ?? result;
+  const isChecked = proof.some((vote) => admittedVotes.get(vote) === changeKey(before, next));
   return (
-    successionFault(before, admitted ?? result) === undefined &&
+    (isChecked || successionFault(before, next) === undefined) &&
     (admitted === undefined || successionFault(admitted, result) === undefined) &&
     proofAmong(eventsOf, proof[0]?.account ?? "", before, link).length > 0
   );
@@ -173,9 +187,11 @@ function proofAmong(
   { admitted, result }: Omit<SuccessionLink, "proof">,
 ): readonly SignedEvent[] {
   if (admitted !== undefined) return recoveryProof(eventsOf, before, result);
+  const change = changeKey(before, result);
   const all = eventsOf(account).filter((vote) => {
+    if (admittedVotes.get(vote) === change) return true;
     const checked = getOrMake(checkedVotes, vote, () => new Map<string, boolean>());
-    return getOrMake(checked, before.hash + result.hash, () => isVoteFor(vote, before, result));
+    return getOrMake(checked, change, () => isVoteFor(vote, before, result));
   });
   const voters = idsOf(before.voters).filter((id) => all.some(({ author }) => author === id));
   const votes = voters.flatMap((id) => all.find(({ author }) => author === id) ?? []);
