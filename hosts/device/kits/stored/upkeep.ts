@@ -64,7 +64,7 @@ export class KitUpkeep {
   readonly #lastSeen: PositionStore<LastSeen>;
   readonly #links = new WeakMap<Uint8Array, SuccessionLink | undefined>();
   /** The commits that the ledger has been given. It may have refused a part, which a thief can add to hold up every vote. */
-  readonly #offered = new WeakSet<SuccessionLink>();
+  readonly #offered = new Set<string>();
   /** The channel key as sealed to each kit, by `channelDigest`. */
   readonly #sealedKeys = new Map<string, Uint8Array>();
   #logs: Logs | undefined;
@@ -103,7 +103,9 @@ export class KitUpkeep {
     if (client?.isConnected() !== true || kitsOf(ledger).length === 0) return false;
     const logs = this.#logs;
     if (logs?.client !== client || logs.succession.state !== "current") return true;
-    const unoffered = this.#unvoted(this.#paths(logs)).filter((link) => !this.#offered.has(link));
+    const unoffered = this.#unvoted(this.#paths(logs)).filter(
+      (link) => !this.#offered.has(proofKey(link)),
+    );
     return unoffered.some((link) => this.#isUnknownCommit(link));
   }
 
@@ -217,7 +219,7 @@ export class KitUpkeep {
       commit.proof.map(({ bytes }) => bytes),
       [],
     );
-    this.#offered.add(commit);
+    this.#offered.add(proofKey(commit));
   }
 
   #paths(logs: Logs): readonly Path[] {
@@ -344,4 +346,9 @@ export class KitUpkeep {
 function channelDigest({ id }: Kit, relay: RelayConnection): string {
   const { url, channelKey } = relay.place();
   return toHex(labelled("aura/kit/channel/v1", id, url, channelKey));
+}
+
+/** Identifies a link's proof across readings of the succession, which each decode it anew. */
+function proofKey({ proof }: SuccessionLink): string {
+  return proof.map(({ hash }) => hash).join();
 }
