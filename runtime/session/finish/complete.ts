@@ -317,20 +317,27 @@ interface PeerWait {
   readonly deadline: number;
 }
 
-/** Waits until no peer is missing or the deadline passes. Returns the error if the session fails meanwhile. */
+/**
+ * Waits until no peer is missing or the deadline passes. Returns the error if the session fails
+ * meanwhile. A removed member is not awaited, since the ledger refuses its further events.
+ */
 function* awaitPeers(
   role: Finishing,
   label: string,
   wait: PeerWait,
 ): Task<ProtocolError | undefined> {
+  const isRemoved = (device: string): boolean =>
+    role.env.ledger.state.constitution.former.some(({ id }) => id === device);
+  const missing = (): readonly string[] => wait.missing().filter((device) => !isRemoved(device));
   const end = yield* waitFor({
     ...role.abort.waitAt(label),
     ...wait,
+    missing,
     sessions: withCallees(role).map(({ env }) => env.session.id),
-    check: () => failureOf(role, label) ?? (wait.missing().length === 0 ? "over" : undefined),
+    check: () => failureOf(role, label) ?? (missing().length === 0 ? "over" : undefined),
     atDeadline: () => "over" as const,
     kind: "NewEvents",
-    need: wait.missing().length,
+    need: missing().length,
   });
   return end === "over" ? undefined : end;
 }

@@ -27,6 +27,15 @@ it("lowers 2 of 2 with consent, and shows it until it is restored or accepted", 
   expect(await lowered()).toEqual([undefined, undefined]);
 });
 
+it("does not wait for the removed holder to confirm the resharing", async () => {
+  const w = await Scene.create(["a", "b", "c"]);
+  await w.run(w.home("a").makeKey("dkd", of(2, "a", "b", "c")));
+  await w.settle();
+  const start = w.clock.now;
+  await w.run(w.home("a").removeDevice("c"));
+  expect(w.clock.now - start).toBeLessThan(10);
+});
+
 it("shows the threshold that a recovery has lowered", async () => {
   const w = await Scene.create(["laptop", "phone"], ["bob"]);
   await w.run(w.home("laptop").makeKey("dkd", of(2, "laptop", "phone")));
