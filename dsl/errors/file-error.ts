@@ -8,6 +8,9 @@ import type { ProtocolErrorInit } from "./errors.ts";
 /** The advice for an unrecognized error, whose own message is quoted before it. */
 export const UNKNOWN_REMEDY = "Correct that, then try again";
 
+/** A longer text is no path on any system, and is not quoted. */
+const MAX_PATH = 32_767;
+
 const CORRECT = "Correct the path";
 const MOVE = "Move it away, or use another path";
 const GRANT = "Give this user access, or use another path";
@@ -74,8 +77,9 @@ export function fileError(
   // The error may concern a file inside the folder that `failed` names. Add its path, unless
   // `failed` already has that file's name.
   const path = stringField(cause, "dest") || stringField(cause, "path");
-  const at = failed.includes(path.replace(/.*[\\/]/, "")) ? "" : `${path}: `;
-  return new ProtocolError({ code, what: `${failed}: ${at}${what}`, todo, cause });
+  const at = failed.includes(path.replace(/^.*[\\/]/, "")) ? "" : `${path}: `;
+  const subject = failed.length > MAX_PATH ? "the path cannot be used" : failed;
+  return new ProtocolError({ code, what: `${subject}: ${at}${what}`, todo, cause });
 }
 
 /**
