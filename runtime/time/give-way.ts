@@ -7,7 +7,10 @@ import { nextTask } from "./next-task.ts";
 /** The Prioritized Task Scheduling API, which Node and Safari lack, and TypeScript 5.9 does not declare. */
 interface Host {
   readonly scheduler?: {
-    postTask<Result>(task: () => Promise<Result>, options: { signal: AbortSignal }): Promise<Result>;
+    postTask<Result>(
+      task: () => Promise<Result>,
+      options: { signal: AbortSignal },
+    ): Promise<Result>;
   };
   readonly TaskController?: new () => AbortController & {
     setPriority(priority: "user-visible" | "background"): void;
