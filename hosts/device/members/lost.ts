@@ -26,6 +26,7 @@ import type { PendingWork } from "../account/follow-up.ts";
 import { requireVotes } from "../account/outdated.ts";
 import { whyVoteWaits } from "../account/recovery/rival.ts";
 import { closedError, whileMember } from "../account/refusal.ts";
+import { requireRemovable, unknownDeviceError } from "../account/removable.ts";
 import type { Standing } from "../account/standing.ts";
 import { devicesAhead } from "./left-behind.ts";
 import type { DeviceContext } from "../context/device-context.ts";
@@ -33,7 +34,6 @@ import { DAY } from "../folder/options.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
 import { ON_MEMBERS } from "../account/follow-up.ts";
 import { awaitRelease, ready, until } from "../context/waits.ts";
-import { quotedInput } from "../../../dsl/errors/quoted-input.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 
 /** A report that a device is lost, whose removal this device has not adopted yet. */
@@ -149,19 +149,8 @@ export class Losses {
     const { state } = open.ledger;
     await ready(open, signal);
     this.#requireStanding(id);
-    const known = [...state.constitution.members, ...state.constitution.former];
-    if (id === open.device.id || known.every((one) => one.id !== id)) {
-      const others = state.constitution.members
-        .map((one) => one.id)
-        .filter((one) => one !== open.device.id);
-      throw new ProtocolError({
-        code: "InvalidInput",
-        reason: "UnknownDevice",
-        what: `${quotedInput(id)} is not another member of the account`,
-        todo: `Name one of the other members: ${others.join(", ") || "there are none"}`,
-        where: { device: open.device.id },
-      });
-    }
+    if (id === open.device.id) throw unknownDeviceError(open, id);
+    requireRemovable(open, [id]);
     if (abandonKeys !== true && open.standing().membership === "voter")
       await this.#requireSpareShares(id);
     const call = { id };

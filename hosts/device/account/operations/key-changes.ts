@@ -25,6 +25,7 @@ import type {
   SlowSharing,
 } from "../options.ts";
 import { requireStanding, whileMember } from "../refusal.ts";
+import { requireRemovable } from "../removable.ts";
 import { idsOf, requireMembers, requireNames } from "../sharing.ts";
 import { DeviceDealing, sourceShare } from "./device-dealing.ts";
 import { Entrusting } from "./entrust.ts";
@@ -99,11 +100,16 @@ export class KeyChanges {
         todo: "Pass the lowest threshold that you accept, as a whole number",
       });
     const isThresholdChosen = (): boolean => options.threshold !== undefined;
-    return this.#propose(
-      () => this.#draftRemoval(id, options.threshold),
-      options,
-      isThresholdChosen,
-    );
+    const draft = (): Promise<Draft | undefined> => {
+      requireRemovable(this.#context, [id]);
+      return this.#draftRemoval(id, options.threshold);
+    };
+    return this.#propose(draft, options, isThresholdChosen);
+  }
+
+  /** The vote of `revokeKit`, which has checked that the account can do without the kit. */
+  removeKit(id: string, options: KeyChangeOptions): Promise<void> {
+    return this.#propose(() => this.#draftRemoval(id), options);
   }
 
   async entrust(
@@ -181,6 +187,7 @@ export class KeyChanges {
   async #draftResharing(keyset: string, wanted: NewSharing): Promise<Draft> {
     const { remove = [], threshold: lowestThreshold } = wanted;
     requireNames("remove", remove);
+    requireRemovable(this.#context, remove);
     await sourceShare(this.#context, keyset);
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
     const others = await keysToReshareWithout(this.#context, remove, {

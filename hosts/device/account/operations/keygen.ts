@@ -31,6 +31,7 @@ import type { NewKey, NewSharing, Sharing } from "../options.ts";
 import { abortedBy } from "../session-log.ts";
 import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
+import { requireRemovable } from "../removable.ts";
 import { postponedGuardians } from "../key-change/postponed.ts";
 
 const MAX_KEYS = 16;
@@ -111,6 +112,7 @@ export class KeyGeneration {
    */
   async draftReplacement(keyset: string, wanted: NewSharing): Promise<Draft> {
     const { remove = [] } = wanted;
+    requireRemovable(this.#context, remove);
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
     this.#requireSelf(key);
     for (const other of await keysToReshareWithout(this.#context, remove, { except: keyset })) {

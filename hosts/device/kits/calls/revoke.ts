@@ -33,7 +33,7 @@ export async function revokeKit(
       `Pass one of these ids: ${idsOf(kitMembers(ledger)).join(", ") || "there are none"}`,
     );
   if (abandonKeys !== true) requireSpareKit(open, id);
-  await account.keyChanges.removeDevice(id, options);
+  await account.keyChanges.removeKit(id, options);
   const isDone = (): boolean =>
     relay?.place().left === ledger.state.constitution.former.length &&
     account.dataKeys.currentIds().length > 0 &&

@@ -149,6 +149,11 @@ it.each(cases)(
   120_000,
 );
 
+it("does not quote a folder's name that is too long", async () => {
+  const error = await Home.open({ folder: TEXT }).catch((cause: unknown) => cause);
+  expect(String(error)).toMatch(/^.{0,100}its name is too long.{0,100}$/);
+});
+
 it.each([
   ["NameTaken", recover("phone", {})],
   ["UnknownDevice", recover("new", { lost: ["fone"] })],
@@ -156,6 +161,9 @@ it.each([
   ["UnknownDevice", on("bob", "recover")(["fone"])],
   ["UnknownDevice", on("bob", "recover")(["bob"])],
   ["UnknownDevice", call("lost", "fone")],
+  ["UnknownDevice", call("removeDevice", "fone")],
+  ["UnknownDevice", call("reshare", "dkd", { remove: ["fone"] })],
+  ["UnknownDevice", call("replaceKey", "dkd", { remove: ["fone"] })],
 ])(
   "gives a mistake that a user can correct the reason %s (%#)",
   async (reason, run) => {

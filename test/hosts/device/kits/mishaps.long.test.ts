@@ -55,6 +55,18 @@ it("keeps the kit that is the last way to a key", async () => {
   await world.run(home.lost("tablet", { abandonKeys: true }));
   const later = await makeKit(world, "laptop");
   await expect(world.run(home.revokeKit(id))).rejects.toThrow(/bring back dkd.*lost: \[\]/s);
+  const remove = [id];
+  const removals = [
+    () => home.lost(id),
+    () => home.removeDevice(id),
+    () => home.reshare("dkd", { remove }),
+    () => home.replaceKey("dkd", { remove }),
+  ];
+  for (const removal of removals)
+    await expect(world.run(removal())).rejects.toThrow(/is a recovery kit. Call revokeKit/);
+  await expect(world.run(home.lost("fone"))).rejects.toMatchObject({
+    todo: "Name one of the other members: phone",
+  });
   await recoverWith(world, "new", words, { lost: [] });
   await world.run(home.revokeKit(id));
   await lose(world, "laptop", "phone", "new");
