@@ -107,9 +107,12 @@ export class KeyChanges {
     return this.#propose(draft, options, isThresholdChosen);
   }
 
-  /** The vote of `revokeKit`, which has checked that the account can do without the kit. */
-  removeKit(id: string, options: KeyChangeOptions): Promise<void> {
-    return this.#propose(() => this.#draftRemoval(id), options);
+  /** @param check runs once this device's earlier changes have ended, since one may remove another kit */
+  removeKit(id: string, check: () => void, options: KeyChangeOptions): Promise<void> {
+    return this.#propose(() => {
+      check();
+      return this.#draftRemoval(id);
+    }, options);
   }
 
   async entrust(

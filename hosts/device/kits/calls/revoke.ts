@@ -32,8 +32,10 @@ export async function revokeKit(
       "the account has no recovery kit with this id",
       `Pass one of these ids: ${idsOf(kitMembers(ledger)).join(", ") || "there are none"}`,
     );
-  if (abandonKeys !== true) requireSpareKit(open, id);
-  await account.keyChanges.removeKit(id, options);
+  const check = (): void => {
+    if (abandonKeys !== true) requireSpareKit(open, id);
+  };
+  await account.keyChanges.removeKit(id, check, options);
   const isDone = (): boolean =>
     relay?.place().left === ledger.state.constitution.former.length &&
     account.dataKeys.currentIds().length > 0 &&

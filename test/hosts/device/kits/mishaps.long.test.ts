@@ -74,6 +74,19 @@ it("keeps the kit that is the last way to a key", async () => {
   await check("last");
 }, 120_000);
 
+it("keeps one of two kits that are the last ways to a key, and are revoked at once", async () => {
+  const { world, home, id } = await withKit(["laptop", "phone", "tablet"], { threshold: 3 });
+  const second = await makeKit(world, "laptop");
+  await world.settle();
+  world.crash("tablet");
+  await world.run(home.lost("tablet", { abandonKeys: true }));
+  const calls = Promise.allSettled([home.revokeKit(id), home.revokeKit(second.id)]);
+  expect(await world.run(calls)).toMatchObject([
+    { status: "fulfilled" },
+    { reason: { what: expect.stringContaining(`only ${second.id} can still bring back dkd`) } },
+  ]);
+}, 120_000);
+
 it("warns if a lost device had left for another relay", async () => {
   const { world, words } = await withKit(["laptop", "phone"]);
   await world.settle();
