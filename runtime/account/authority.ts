@@ -163,7 +163,7 @@ export class Authority {
 
   /**
    * Like `#recompute`, after an election under `on`. That takes nothing back, so this visits only
-   * what is new, and loading a ledger stays linear.
+   * the new constitutions. An opening calls it for each one that the account has had.
    */
   #advance(on: Constitution): readonly string[] {
     const learnt = this.#learn(this.#elected(on));

@@ -319,7 +319,7 @@ interface PeerWait {
 
 /**
  * Waits until no peer is missing or the deadline passes. Returns the error if the session fails
- * meanwhile. A removed member is not awaited, since the ledger refuses its further events.
+ * meanwhile. A removed member is not awaited, since the ledger refuses what it writes from now on.
  */
 function* awaitPeers(
   role: Finishing,
