@@ -136,10 +136,17 @@ it.each(["restarts", "cancels"])(
 
 it("a device that is switched off in the midst of it goes on when it is on again", async () => {
   const sharing = alice.reshare("dkd", { threshold: 2 });
-  const { account: before } = found(team.members[1]);
-  const isIn = () => before.agent.playing.some(({ session }) => /resharing/.test(session.protocol));
-  while (!isIn()) await team.pass(1);
-  before.close();
+  const { account: before, ledger } = found(team.members[1]);
+  const joined = new Promise<void>((resolve) => {
+    ledger.subscribe(
+      ({ author, type }) => author === "bob" && type === "JoinResharing" && resolve(),
+    );
+  });
+  const switchOff = () => {
+    expect(before.agent.playing.map(({ session }) => session.protocol).join()).toMatch(/resharing/);
+    before.close();
+  };
+  await team.until(joined.then(switchOff));
   const { account } = await team.restart("bob");
   await team.until(sharing);
   const { packageHash } = found(alice.constitution.keys.find(({ keyset }) => keyset === "dkd"));
