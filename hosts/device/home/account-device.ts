@@ -243,6 +243,15 @@ export class AccountDevice {
   }
 
   /**
+   * Checks that this guardian could start a recovery now.
+   *
+   * @throws ProtocolError `InvalidState` if it has no usable share, or the other guardians support another recovery
+   */
+  async requireRecovering(): Promise<void> {
+    return this.#current().sponsor.requireSponsoring();
+  }
+
+  /**
    * Derives the key for a request from the account's `dkd` key. Every device that helps learns it.
    *
    * @param options a list is short for `{ devices }`

@@ -40,6 +40,10 @@ it("shows the threshold that a recovery has lowered", async () => {
   const w = await Scene.create(["laptop", "phone"], ["bob"]);
   await w.run(w.home("laptop").makeKey("dkd", of(2, "laptop", "phone")));
   await w.run(w.home("laptop").entrust("dkd", of(1, "bob")));
+  await w.run(w.home("bob").account.requireRecovering());
+  await expect(w.home("laptop").account.requireRecovering()).rejects.toMatchObject({
+    code: "InvalidState",
+  });
   await w.close("laptop", "phone");
   await w.run((await w.recover("bob", "new")).recovered);
   expect((await w.home("new").status()).keys).toMatchObject([{ threshold: 1, loweredFrom: 2 }]);
