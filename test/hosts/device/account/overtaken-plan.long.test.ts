@@ -28,7 +28,7 @@ const answers = noteType("keys", "AnswerKeyChange", anything());
 /** Makes the proposer act as version 0.5 does: it takes the silence of the new device for consent. */
 function assumeConsent({ ledger }: DeviceAgent, silent: DeviceAgent): void {
   const events = ledger.events.bind(ledger);
-  vi.spyOn(ledger, "events").mockImplementation((filter) => {
+  vi.spyOn(ledger as Required<typeof ledger>, "recentEvents").mockImplementation((filter) => {
     const real = events(filter);
     if (filter.type !== "AnswerKeyChange") return real;
     const answered = new Set(
