@@ -41,8 +41,9 @@ afterEach(() => void vi.restoreAllMocks());
 it("has a life for every follow-up", async () => {
   const add = vi.spyOn(Reconciler.prototype, "add");
   await scriptedLife(1, []);
+  // `vote` does no work. It only shows a held vote, which account/late-vote.long.test.ts checks.
   expect(new Set(add.mock.calls.map(([{ kind }]) => kind))).toEqual(
-    new Set([...Object.keys(scripts), "membership", "upgrade"]),
+    new Set([...Object.keys(scripts), "membership", "upgrade", "vote"]),
   );
 });
 
