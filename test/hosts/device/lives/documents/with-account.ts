@@ -20,8 +20,9 @@ async function attachPhotos(life: Life, id: string, count: number): Promise<void
   await life.world.run(life.app(id).save());
 }
 
-function backUpRelay(life: Life): void {
-  const [host, model] = [hostOf(life, life.pick(life.callers)), life.model.documents];
+/** @param hosts within a story, its own: all devices may have closed since it began */
+function backUpRelay(life: Life, hosts = life.callers.map((id) => hostOf(life, id))): void {
+  const [host, model] = [life.pick(hosts), life.model.documents];
   const edits = model.edits.filter(({ isAtRelay }) => isAtRelay);
   life.note(`back up ${host}`);
   model.relayBackup = { host, edits, restore: life.world.relay.backup(host) };
@@ -82,7 +83,7 @@ async function recoverBeforeRestore(life: Life, id: string, loseAll: Loss): Prom
   const rollBack = life.varies(0.5) ? relay.backup(host) : () => relay.wipe(host);
   await attachPhotos(life, id, 1);
   await flush(life, id);
-  backUpRelay(life);
+  backUpRelay(life, [host]);
   const next = await loseAll(() => {
     life.note(`${host} loses data`);
     rollBack();
