@@ -34,7 +34,6 @@ import { DAY } from "../folder/options.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
 import { ON_MEMBERS } from "../account/follow-up.ts";
 import { awaitRelease, ready, until } from "../context/waits.ts";
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
 
 /** A report that a device is lost, whose removal this device has not adopted yet. */
 export interface LossStatus {
