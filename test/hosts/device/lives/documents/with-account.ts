@@ -10,7 +10,7 @@ import { prospectOf, recover } from "../recovery.ts";
 import { moveRelay } from "../settings.ts";
 import { hostOf } from "./at-relay.ts";
 import { change, deleteDocument, flush, listed } from "./editing.ts";
-import { observe } from "./invariants.ts";
+import { acceptLossWhereAdvised, observe } from "./invariants.ts";
 
 const PHOTO_BYTES = 150_000;
 
@@ -113,6 +113,12 @@ function recoverAtQuota(freeBytes: number): Plan {
     await attachPhotos(life, next, 1);
     const { status } = life.app(next).network;
     while (!(await world.within(() => status().unsent === 0 && status().isCurrent, 300))) {
+      // An earlier recovery has lost documents, and its device never ran long enough to say so.
+      if (status().error?.reason === "Unreadable") {
+        await acceptLossWhereAdvised(life);
+        assert.notEqual(status().error?.reason, "Unreadable");
+        continue;
+      }
       const urls = listed(life, next).slice(-3);
       assert(urls.length > 0, "nothing syncs although every document is removed");
       assert.equal(status().error?.reason, "LimitExceeded");
