@@ -12,7 +12,6 @@ import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
 import { voterIds } from "../account/calls.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
-import { guardiansOf } from "../account/sharing.ts";
 import type { LocalRecords } from "../account/standing.ts";
 import { isCopy, stampFolder, voidStamp } from "../folder/stamp.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
@@ -143,8 +142,8 @@ function channelState(open: DeviceContext): ChannelState {
 }
 
 /**
- * Returns true if a restored device's backup predates a recovery: a guardian has endorsed one for
- * this constitution, and a later channel key is announced. The device cannot read the new channel,
+ * Returns true if a restored device's backup predates a recovery: a guardian or a kit has endorsed
+ * one for this constitution, and a later channel key is announced. The device cannot read the new channel,
  * so it must finish catching up without it in order to adopt the recovery.
  */
 export function isBeforeRecovery({ ledger, relay }: DeviceContext): boolean {
@@ -153,7 +152,8 @@ export function isBeforeRecovery({ ledger, relay }: DeviceContext): boolean {
     .read(ledger)
     .some(
       ({ author, payload }) =>
-        payload.base === ledger.state.constitution.hash && guardiansOf(ledger).includes(author),
+        payload.base === ledger.state.constitution.hash &&
+        ledger.state.member(author)?.kind === "guardian",
     );
 }
 

@@ -18,6 +18,7 @@ it.each([
   ["raises a session epoch that only a removed device had voted for", 9076],
   ["adds a kit that one of four devices refuses while another is closed", 11011],
   ["refuses a revoked kit after a device that guardians have replaced has opened", 11063],
+  ["lets a backup from before a kit's recovery catch up after the mailbox has expired", 1_270_060],
 ])("%s", { timeout: 600_000 }, async (_, seed) => {
   expect(await randomLifeWithKits(seed, 12)).toContainEqual(
     expect.stringMatching(/everybody comes online/),
