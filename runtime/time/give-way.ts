@@ -19,7 +19,8 @@ interface Host {
 
 /** Runs work whose next pause, once it has called `giveWay`, lets a page's timers and messages run. */
 export function givingWay<Result>(work: (giveWay: () => void) => Promise<Result>): Promise<Result> {
-  const host: Host = globalThis;
+  const globals: object = globalThis;
+  const host: Host = globals;
   const { scheduler, TaskController } = host;
   if (scheduler === undefined || TaskController === undefined) return work(() => undefined);
   const controller = new TaskController();
