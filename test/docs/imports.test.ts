@@ -23,6 +23,7 @@ const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   "docs/guides/automerge.md": [...ACCOUNTS, "./automerge"],
   "docs/guides/contacts.md": ACCOUNTS,
   "docs/guides/cryptography.md": [...ACCOUNTS, "./testing"],
+  "docs/guides/locks-and-secrets.md": [...ACCOUNTS, "./protocols"],
   "docs/guides/nextjs.md": WEB,
   "docs/guides/recipes/jwt.ts": ACCOUNTS,
   "docs/guides/recipes/ssh-signature.ts": ACCOUNTS,
@@ -40,7 +41,6 @@ const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
 
 /** Sections that are about a lower layer, with its entry points. */
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  "Use the account in your own protocols": ["./protocols"],
   "The ledger in your document": ["./runtime", "./runtime/node"],
 };
 
