@@ -159,13 +159,17 @@ async function startOrJoin(
   const seat = { card: await home.card(), digest: protocol.digest, roles, params, terminals };
   const roleOptions: object = { inputs, actions, signal };
   let run: SessionRun<unknown> | undefined;
-  home.handle(protocol, () => ({
-    ...roleOptions,
-    onRun: (joined) => {
-      run = joined;
-      lobby.changes.notify();
-    },
-  }));
+  home.handle(
+    protocol,
+    () => ({
+      ...roleOptions,
+      onRun: (joined) => {
+        run = joined;
+        lobby.changes.notify();
+      },
+    }),
+    { with: ["contact"] },
+  );
   lobby.sit(seat);
   const others = Object.keys(protocol.roles).filter((role) => !roles.includes(role));
   host.error(

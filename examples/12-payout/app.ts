@@ -26,7 +26,7 @@ export function servePayouts(
     book(invoice, receipt.reference);
   // The starter chooses who plays each role. No device may approve a payout that it has asked for.
   home.handle(protocol, ({ from, players: { server, approver }, session }) =>
-    server.id === from && approver.id !== from && ![server.kind, approver.kind].includes("contact")
+    server.id === from && approver.id !== from
       ? { inputs, save: booking(session.params.invoice) }
       : { decline: "a payout needs the approval of another device of this account" },
   );

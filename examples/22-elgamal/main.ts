@@ -17,9 +17,7 @@ async function device(id: string, inviter?: Home): Promise<Home> {
   // A real application asks its user, here and in the handler.
   const policy = { change: () => true, keyChange: () => true };
   const home = await Home.open({ ...place, policy, onError: console.error });
-  home.handle(decrypt, ({ players: { reader } }) =>
-    reader.kind === "device" || reader.kind === "self" ? {} : { decline: "not my device" },
-  );
+  home.handle(decrypt, () => ({}));
   return home;
 }
 

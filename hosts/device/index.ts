@@ -32,6 +32,7 @@ export { Home } from "./home/home.ts";
 export { createAccount, hasAccount, joinAccount, needsPassphrase } from "./folder/create.ts";
 export type { JoiningFolder } from "./folder/create.ts";
 export type { HomeFolder } from "./folder/folder.ts";
+export type { HandleOptions } from "./sessions/audience.ts";
 export type { Handler, HandlerAnswer } from "./sessions/handlers.ts";
 export type { DeviceRecovery, InviteOptions } from "./members/invitations.ts";
 export type { CheckKitOptions } from "./kits/calls/check.ts";

@@ -104,7 +104,7 @@ function onHomes(areContacts: boolean): Setting {
     if (areContacts) await createAccount(second, "ben", relay.url);
     else await joinAccount(second, "ben", (await ann.invite()).code);
     const ben = await Home.open({ ...second, onError: console.error });
-    ben.handle(feed, () => ({ inputs, onRun: () => undefined }));
+    ben.handle(feed, () => ({ inputs, onRun: () => undefined }), { with: ["contact"] });
     const participants = { sensor: ann.id, log: areContacts ? await ben.card() : ben.id };
     await cancelled(ann.start(feed, { participants, inputs, signal }).result);
     await Promise.all([ann.close(), ben.close()]);

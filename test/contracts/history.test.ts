@@ -170,7 +170,7 @@ it("has the messages of a session with a contact", async () => {
     );
   const [ann, inn] = [await world.open("ann"), await world.open("inn")];
   const other = contact(await inn.card());
-  inn.handle(rental, () => ({ actions: { host, desk } }));
+  inn.handle(rental, () => ({ actions: { host, desk } }), { with: ["contact"] });
   const run = ann.start(rental, {
     participants: { guest: ann.id, host: other, desk: other },
     actions: { guest },

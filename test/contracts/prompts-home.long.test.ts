@@ -133,7 +133,9 @@ it("asks both sides of a session with a contact", async () => {
   const thanks = new Inbox();
   world
     .home("laptop")
-    .handle(form, () => ({ actions: { desk: { Thanks: ask } }, onRun: thanks.read }));
+    .handle(form, () => ({ actions: { desk: { Thanks: ask } }, onRun: thanks.read }), {
+      with: ["contact"],
+    });
   const desk = contact(await world.run(world.home("laptop").card()));
   const run = world
     .home("phone")

@@ -93,7 +93,8 @@ describe("a device with several roles", () => {
   ])("gets and saves the result of the first that is named: %j", async (participants, result) => {
     const world = new World();
     const ann = await world.account(["ann", "bo", "cy"]);
-    for (const id of ["bo", "cy"]) world.home(id).handle(deal, () => ({ actions }));
+    for (const id of ["bo", "cy"])
+      world.home(id).handle(deal, () => ({ actions }), { with: ["contact"] });
     const saved: unknown[] = [];
     const run = ann.start(deal, { participants, actions, save: (each) => void saved.push(each) });
     expect([await world.run(run.result), saved]).toEqual([result, [result]]);

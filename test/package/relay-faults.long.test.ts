@@ -151,7 +151,10 @@ async function ordered(url: string, beforeOrder: () => Promise<void>, used: () =
   );
   await eventually(used).not.toBe(before);
   return {
-    openShop: async () => void (await open("shop")).handle(protocol, () => ({ inputs: undefined })),
+    openShop: async () =>
+      void (await open("shop")).handle(protocol, () => ({ inputs: undefined }), {
+        with: ["contact"],
+      }),
     /** How often the shop has charged, once the session has finished. */
     outcome: () => outcome,
   };

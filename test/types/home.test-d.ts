@@ -22,6 +22,8 @@ await home.invite("device", { lifetime: "1d" });
 await home.offerLink({ until: "1d" });
 await startRelay({ retention: "30d" });
 home.start(checkout, { ...order, expires: "1h" });
+home.handle(checkout, () => ({ inputs: order.inputs }), { with: ["contact", "guardian"] });
+expectError(home.handle(checkout, () => ({ inputs: order.inputs }), { with: ["contacts"] }));
 expectError(Home.open({ ...place, retention: "3 months" }));
 expectError(home.lock("backup", { lease: "600" }));
 expectError(home.lock("backup", { lease: "1.5h" }));

@@ -46,6 +46,7 @@ import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
 import { requireAdoptable } from "../members/forks.ts";
+import type { HandleOptions } from "../sessions/audience.ts";
 import type { Handler } from "../sessions/handlers.ts";
 import type { DeviceRecovery, InviteOptions } from "../members/invitations.ts";
 import { OPEN_DEVICE } from "./open-device.ts";
@@ -209,17 +210,22 @@ export class Home {
 
   /**
    * Calls the handler for each session of the protocol that waits for this device, including those that a restart
-   * interrupted. Returns a function that removes the handler.
+   * interrupted. A new session with others than the account's own devices is declined, unless `with` names their kind.
+   * Returns a function that removes the handler.
+   *
+   * @throws ProtocolError `InvalidInput` if `with` names contacts, and the params have no schema
    */
   handle<Params, Who extends Participants, Inputs, Result, Actions = unknown, Digest = string>(
     protocol: Generated<Protocol<Params, Who, Inputs, Result, unknown, Actions>, Digest>,
     handler: NoInfer<Handler<Params, Who, Inputs, Result, Actions>>,
+    options?: HandleOptions,
   ): () => void;
   handle<Params, Who extends Participants, Inputs, Result, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     handler: NoInfer<Handler<Params, Who, Inputs, Result, Actions>>,
+    options: HandleOptions = {},
   ): () => void {
-    return this.#open.handlers.add(protocol, handler);
+    return this.#open.handlers.add(protocol, handler, options);
   }
 
   /**

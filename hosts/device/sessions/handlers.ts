@@ -28,15 +28,18 @@ import {
   uncheckedParamsError,
 } from "../../../runtime/session/open/unchecked-params.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { loggableOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import type { FromContact } from "../contacts/card.ts";
+import { Audience, isOwn } from "./audience.ts";
+import type { HandleOptions } from "./audience.ts";
 import type { Contacts } from "./contacts.ts";
-import { playersOf } from "./players.ts";
-import type { Player, Players } from "./players.ts";
+import { describePlayer, everyoneIn, playersOf } from "./players.ts";
+import type { Players } from "./players.ts";
 import type { Starts } from "./starts.ts";
 
 /** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. @tier everyday */
@@ -101,10 +104,14 @@ export class Handlers {
   add<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     handler: Handler<Params, Who, Inputs, Result, Actions>,
+    options: HandleOptions,
   ): () => void {
     const open = this.#open;
     open.requireOpen();
     requireProtocol(protocol);
+    const audience = new Audience(protocol.name, options, open.options.onError);
+    if (audience.includes("contact") && protocol.uncheckedParams === true)
+      throw uncheckedParamsError(protocol.name, "a contact");
     const name = `${protocol.name} ${protocol.digest}`;
     if (this.#handledProtocols.has(name))
       throw open.error(
@@ -126,7 +133,13 @@ export class Handlers {
         signal,
         onError: open.options.onError,
         attempt: async (join) => {
-          if (this.#declinesParams(agent, protocol, invitation)) return;
+          if (!hasJoined(agent, invitation)) {
+            const players = await everyoneIn(invitation, agent, signal);
+            if (signal.aborted || agent.host.playing.has(invitation.session.id)) return;
+            const refusal = audience.refusal(players, agent);
+            if (refusal !== undefined) return agent.decline(invitation, refusal);
+            if (this.#declinesParams(agent, protocol, invitation)) return;
+          }
           await this.#answer(agent, invitation, handler, { signal, join, onJoined });
         },
       });
@@ -168,7 +181,7 @@ export class Handlers {
   }
 
   /**
-   * Declines a new session if a contact or a guardian has chosen params that no schema checks, and
+   * Declines a new session if another user's device has chosen params that no schema checks, and
    * returns true if so. The application is told once for each version.
    */
   #declinesParams(
@@ -176,14 +189,13 @@ export class Handlers {
     current: AnyProtocol,
     invitation: Invitation<unknown, Participants, unknown, unknown> & FromContact,
   ): boolean {
-    const { session, from, protocol, resumed, outdated } = invitation;
-    const { kind } = describePlayer(from, agent, invitation);
-    if (resumed === true || outdated === true || kind === "self" || kind === "device") return false;
+    const { session, from, protocol, outdated } = invitation;
+    if (outdated === true || isOwn(describePlayer(from, agent, invitation), agent)) return false;
     if (!hasUncheckedParams(current, protocol, sentParams(session))) return false;
     agent.decline(invitation, "its version of the protocol has no schema for the params");
     if (this.#reportedVersions.has(protocol.digest)) return true;
     this.#reportedVersions.add(protocol.digest);
-    this.#open.options.onError(uncheckedParamsError(protocol.name, "a contact or a guardian"));
+    this.#open.options.onError(uncheckedParamsError(protocol.name, "another user's device"));
     return true;
   }
 
@@ -284,15 +296,17 @@ function withContact<Inputs, Result, Actions>(
   return { ...joining, onOrphan: (orphan: Orphan) => onOrphan(loggableOrphan(orphan, about)) };
 }
 
-function describePlayer(
-  id: string,
-  { device, ledger }: DeviceAgent,
-  { contacts }: FromContact,
-): Player {
-  if (id === device.id) return { kind: "self", id };
-  if (contacts === undefined) return { kind: ledger.state.member(id)?.kind ?? "unknown", id };
-  const contact = contacts[id];
-  return contact === undefined ? { kind: "unknown", id } : { kind: "contact", ...contact };
+/**
+ * Checks whether this device has taken part in the session. A decline that a crash has cut short
+ * also leaves an event, and must not let the session in as a resumed one.
+ */
+function hasJoined(
+  { ledger, device }: DeviceAgent,
+  { session, resumed, undoes }: Invitation<unknown, Participants, unknown, unknown>,
+): boolean {
+  const own = ledger.events({ session: session.id, authors: [device.id] }).map(abortCauseOf);
+  const hasOnlyDeclined = own.length > 0 && own.every((cause) => cause?.reason === "Declined");
+  return undoes === true || (resumed === true && !hasOnlyDeclined);
 }
 
 /**

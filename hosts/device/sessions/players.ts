@@ -1,6 +1,13 @@
 /** Resolves the names in a session's participants to this device, other members or contacts. */
 import type { Participants } from "../../../dsl/model/role.ts";
-import type { Contact } from "../contacts/card.ts";
+import type { DeviceAgent, Session } from "../../../runtime/index.ts";
+import { epochsIn } from "../../../runtime/time/durations.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { idsOf } from "../account/sharing.ts";
+import type { Contact, FromContact } from "../contacts/card.ts";
+
+/** The time by which a session may overtake the votes that have admitted one of its players. */
+const ADMISSION_SECONDS = 10;
 
 /**
  * The device that plays a role: this device (`self`), another `device` or a `guardian` of its
@@ -37,4 +44,42 @@ export function playersOf(participants: Participants, identify: (id: string) => 
       typeof who === "string" ? identify(who) : who.map(identify),
     ]),
   );
+}
+
+export function describePlayer(
+  id: string,
+  { device, ledger }: DeviceAgent,
+  { contacts }: FromContact,
+): Player {
+  if (id === device.id) return { kind: "self", id };
+  if (contacts !== undefined) {
+    const contact = contacts[id];
+    return contact === undefined ? { kind: "unknown", id } : { kind: "contact", ...contact };
+  }
+  if (ledger.state.member(id)?.kind === "guardian") return { kind: "guardian", id };
+  // Guardians list the new device of a recovery before anybody could veto it, but it has no vote.
+  return { kind: idsOf(ledger.state.constitution.voters).includes(id) ? "device" : "unknown", id };
+}
+
+/**
+ * Returns the players of a session, its starter, and the contacts that can read it without a role.
+ * It first waits briefly for a name that the account may just have admitted.
+ */
+export async function everyoneIn(
+  invitation: FromContact & { readonly from: string; readonly session: Session },
+  agent: DeviceAgent,
+  signal: AbortSignal,
+): Promise<readonly Player[]> {
+  const { from, session, contacts } = invitation;
+  const { ledger, time } = agent;
+  const ids = [from, ...Object.values(session.participants).flat(), ...Object.keys(contacts ?? {})];
+  const isNew = (id: string): boolean =>
+    ledger.state.member(id) === undefined && !idsOf(ledger.state.constitution.former).includes(id);
+  if (contacts === undefined && ids.some(isNew))
+    await waitUntil(() => !ids.some(isNew), {
+      watch: (wake) => ledger.subscribe(wake),
+      deadline: { time, epoch: time.epoch() + epochsIn(ADMISSION_SECONDS, time) },
+      signal,
+    });
+  return ids.map((id) => describePlayer(id, agent, invitation));
 }

@@ -119,6 +119,13 @@ export const upgradeSteps: readonly UpgradeStep[] = [
     ],
   },
   {
+    step: "Answer contacts or guardians in `home.handle`",
+    edits: [
+      { file: "manual/docs-guides-contacts/main.ts", from: '"unknown buyer" },' },
+      { file: "manual/docs-guides-set-intersection/main.ts", from: '"unknown asker" },' },
+    ].map(({ file, from }) => ({ file, from, to: `${from} { with: ["contact"] },` })),
+  },
+  {
     step: "Pass a number as `until`",
     edits: [
       {

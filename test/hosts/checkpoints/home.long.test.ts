@@ -13,11 +13,15 @@ async function open(kind: string, protocol: typeof tab, bar: Bar, effect: "undo"
   else for (const name of NAMES) cards[name] = await (await world.account([name])).card();
   const [results, orphans] = [Array<unknown>(), Array<number>()];
   const handle = () =>
-    world.home("bar").handle(protocol, () => ({
-      actions: { bar: bar.actions(effect) },
-      save: (result: unknown) => void results.push(result),
-      onOrphan: (orphan: object) => void orphans.push(Number(Reflect.get(orphan, "answer"))),
-    }));
+    world.home("bar").handle(
+      protocol,
+      () => ({
+        actions: { bar: bar.actions(effect) },
+        save: (result: unknown) => void results.push(result),
+        onOrphan: (orphan: object) => void orphans.push(Number(Reflect.get(orphan, "answer"))),
+      }),
+      { with: ["contact"] },
+    );
   handle();
   await world.settle();
   const home = world.home("guest");

@@ -75,10 +75,14 @@ export async function onHomes(areContacts: boolean, booking: Booking): Promise<P
   if (!areContacts) await world.account(ROLES);
   await world.settle();
   const handle = (role: Person): void =>
-    void world.home(role).handle(protocol, () => ({
-      actions: { [role]: booking.actions[role] },
-      onRun: (run: Run) => void screens.show(role, run),
-    }));
+    void world.home(role).handle(
+      protocol,
+      () => ({
+        actions: { [role]: booking.actions[role] },
+        onRun: (run: Run) => void screens.show(role, run),
+      }),
+      { with: ["contact"] },
+    );
   handle("guest");
   handle("host");
   const run = world.home("platform").start(protocol, {

@@ -39,13 +39,15 @@ describe.each([inAccount, asContacts])("$name", (setUp) => {
 
   it("a handler's text cannot change Declined", async () => {
     const { world, order, shop } = await scene();
-    shop.handle(checkout, () => ({ decline: "Timeout: x" }));
+    shop.handle(checkout, () => ({ decline: "Timeout: x" }), { with: ["contact"] });
     expect(await world.run(order().ending)).toBe("Aborted Declined Timeout: x");
   });
 
   it("an unknown version is Declined on both sides", async () => {
     const { world, order, shop } = await scene();
-    shop.handle({ ...checkout, digest: "00".repeat(32) }, () => ({ inputs: {} }));
+    shop.handle({ ...checkout, digest: "00".repeat(32) }, () => ({ inputs: {} }), {
+      with: ["contact"],
+    });
     expect(await world.run(order().ending)).toMatch(/^Aborted Declined/);
     expect(world.device("shop").errors.map(shapeOf)).toEqual(["Outdated Declined"]);
   });
@@ -54,13 +56,17 @@ describe.each([inAccount, asContacts])("$name", (setUp) => {
     const { world, order, shop } = await scene();
     const { run, ending } = order();
     const text = "it declined the invitation";
-    shop.handle(checkout, () => ({
-      inputs: {},
-      onRun: async ({ cancel, result }) => {
-        cancel(text);
-        await result;
-      },
-    }));
+    shop.handle(
+      checkout,
+      () => ({
+        inputs: {},
+        onRun: async ({ cancel, result }) => {
+          cancel(text);
+          await result;
+        },
+      }),
+      { with: ["contact"] },
+    );
     await world.run(ending);
     await expect(run.result).rejects.toMatchObject({ code: "Aborted", reason: "Cancelled" });
     expect(world.device("shop").errors.map(shapeOf)).toEqual([`Aborted Cancelled ${text}`]);

@@ -33,7 +33,8 @@ async function open(kind: string, count: number) {
       onOrphan: (orphan: object) => void orphans.push(Reflect.get(orphan, "answer")),
     };
   };
-  const handle = (name: string) => world.home(name).handle(protocol, () => joining(name));
+  const handle = (name: string) =>
+    world.home(name).handle(protocol, () => joining(name), { with: ["contact"] });
   for (const name of NAMES) handle(name);
   await world.settle();
   const home = world.home("source");

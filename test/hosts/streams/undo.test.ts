@@ -19,7 +19,8 @@ async function open(kind: string) {
     cancel: (booking: number) => cancelled.push(booking),
     saw: () => 0,
   };
-  const handle = () => world.home("hotel").handle(protocol, () => ({ inputs }));
+  const handle = () =>
+    world.home("hotel").handle(protocol, () => ({ inputs }), { with: ["contact"] });
   handle();
   await world.settle();
   const home = world.home("agency");

@@ -104,7 +104,9 @@ describe.each(KINDS)("home.close() (%s)", (kind) => {
     async (name) => {
       const { shop, world, home, inside } = await opened();
       shop.charged = name === "once" ? inside.run : () => world.sleep(2);
-      home.handle(shop.protocol, () => (name === "once" ? {} : { [name]: inside.run }));
+      home.handle(shop.protocol, () => (name === "once" ? {} : { [name]: inside.run }), {
+        with: ["contact"],
+      });
       const run = shop.order();
       await world.until(() => shop.charges.length > 0);
       if (name === "onOrphan") run.cancel();

@@ -22,7 +22,9 @@ describe.each(KINDS)("a joined role that fails on a full disk (%s)", (kind) => {
       cancel: (booking: string) => booked.delete(booking),
     };
     for (const name of ["hotel", "guest"])
-      world.home(name).handle(stay, () => ({ inputs, onRun: () => undefined }));
+      world
+        .home(name)
+        .handle(stay, () => ({ inputs, onRun: () => undefined }), { with: ["contact"] });
     const agency = world.home("agency");
     const run = agency.start(stay, {
       participants: { ...participants, agency: agency.id },
@@ -43,9 +45,13 @@ it("hides the text of an action's error from contacts when the abort is stored l
   let fail: (error: unknown) => void = () => undefined;
   shop.ordered = new Promise((_, reject) => (fail = reject));
   const results: Promise<unknown>[] = [];
-  world.home("shop").handle(shop.protocol, () => ({
-    onRun: ({ result }) => void results.push(result.catch(String)),
-  }));
+  world.home("shop").handle(
+    shop.protocol,
+    () => ({
+      onRun: ({ result }) => void results.push(result.catch(String)),
+    }),
+    { with: ["contact"] },
+  );
   shop.order();
   await world.settle();
   world.device("customer").failsWrite = () => true;

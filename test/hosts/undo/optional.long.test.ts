@@ -88,7 +88,9 @@ class Trip {
 
   #handle(name: string) {
     const own = { ...this.#own(name), onRun: () => undefined };
-    this.world.home(name).handle(this.#protocol as never, () => own as never);
+    this.world
+      .home(name)
+      .handle(this.#protocol as never, () => own as never, { with: ["contact"] });
   }
 
   #own(name: string) {

@@ -56,7 +56,9 @@ class Trip {
 
   handle(name: string) {
     const inputs = this.service(name);
-    this.world.home(name).handle(saga, () => ({ inputs, onRun: () => undefined }));
+    this.world
+      .home(name)
+      .handle(saga, () => ({ inputs, onRun: () => undefined }), { with: ["contact"] });
   }
 
   start() {
@@ -254,10 +256,14 @@ describe.each(["account", "contacts"])("a saga (%s)", (kind) => {
       await trip.world.open("hotel");
       trip.world.offline("hotel");
       const inputs = trip.service("hotel");
-      trip.world.home("hotel").handle(saga, () => ({
-        inputs,
-        onRun: (own) => trip.world.sleep(1).then(() => own.cancel()),
-      }));
+      trip.world.home("hotel").handle(
+        saga,
+        () => ({
+          inputs,
+          onRun: (own) => trip.world.sleep(1).then(() => own.cancel()),
+        }),
+        { with: ["contact"] },
+      );
       await trip.world.pass(60);
       return { trip, run, answer };
     }

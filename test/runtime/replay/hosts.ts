@@ -63,10 +63,14 @@ const homes =
     const world = new World();
     const { results, orphans, onOrphan, follow } = reports();
     const resume = async (side: Side, onResume?: () => unknown) =>
-      (await world.open(side, { onOrphan })).handle(protocol, async () => {
-        await onResume?.();
-        return { onRun: (run) => follow(side, run) };
-      });
+      (await world.open(side, { onOrphan })).handle(
+        protocol,
+        async () => {
+          await onResume?.();
+          return { onRun: (run) => follow(side, run) };
+        },
+        { with: ["contact"] },
+      );
     if (isAccount) await world.account(["a", "b"]).then(() => world.close("a", "b"));
     for (const side of ["a", "b"] as const) {
       if (!isAccount)

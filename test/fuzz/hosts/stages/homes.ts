@@ -126,10 +126,14 @@ class HomeStage implements Stage {
       onRun,
     } as const;
     const home = await this.#world.open(device, { onOrphan, onError });
-    home.handle(defect === "lacks the version" ? edited(this.#protocol) : this.#protocol, () => ({
-      ...options,
-      actions: process.actions(rolesOf(app.story, device), defect),
-    }));
+    home.handle(
+      defect === "lacks the version" ? edited(this.#protocol) : this.#protocol,
+      () => ({
+        ...options,
+        actions: process.actions(rolesOf(app.story, device), defect),
+      }),
+      { with: ["contact"] },
+    );
     return options;
   }
 }

@@ -72,10 +72,14 @@ it("parties who are never online together finish, archive, and prove the session
   await world.close("buyer");
   const [results, askers] = [new Map<string, unknown>(), new Set<unknown>()];
   for (const name of Array.from({ length: 5 }, () => names).flat()) {
-    (await world.open(name)).handle(escrow, (invitation) => {
-      askers.add(invitation.contact?.fingerprint);
-      return { inputs: person, save: (result) => void results.set(name, result) };
-    });
+    (await world.open(name)).handle(
+      escrow,
+      (invitation) => {
+        askers.add(invitation.contact?.fingerprint);
+        return { inputs: person, save: (result) => void results.set(name, result) };
+      },
+      { with: ["contact"] },
+    );
     await world.settle();
     await world.close(name);
     await world.pass(DAY);
@@ -111,14 +115,15 @@ it.each(Array.from({ length: sized(2, 40) }, (_, seed) => seed))(
     const { session } = world
       .home("buyer")
       .start(escrow, { ...sale, ...joining("buyer"), participants: cards });
-    for (const name of names) world.home(name).handle(escrow, () => joining(name));
+    for (const name of names)
+      world.home(name).handle(escrow, () => joining(name), { with: ["contact"] });
     await world.settle();
     let powerCuts = 0;
     for (let round = 6; round >= 0; round -= 1) {
       for (const name of names) {
         if (world.device(name).home === undefined) {
           powerCuts += 1;
-          (await world.open(name)).handle(escrow, () => joining(name));
+          (await world.open(name)).handle(escrow, () => joining(name), { with: ["contact"] });
         }
         world.crash(name, round > 0 ? below(25) : Infinity);
         world.device(name).isOnline = round === 0 || below(4) > 0;
@@ -145,7 +150,7 @@ it.each(Array.from({ length: sized(2, 40) }, (_, seed) => seed))(
 it("a shop's customers receive and store only their own session", async () => {
   const world = new World();
   const shop = await party(world, "shop");
-  world.home("shop").handle(checkout, () => ({ inputs: { cents: 450 } }));
+  world.home("shop").handle(checkout, () => ({ inputs: { cents: 450 } }), { with: ["contact"] });
   const names = Array.from({ length: sized(4, 100) }, (_, at) => `customer${at}`);
   for (const name of names) await party(world, name);
   const runs = names.map((name) => ({ name, run: order(world.home(name), shop, name) }));
@@ -181,7 +186,8 @@ it("a sealed step is hidden from the third party", async () => {
     prices: { Dune: 80 },
     deliveryDate: "2027-01-04",
   };
-  for (const name of ["seller", "arbiter"]) world.home(name).handle(twoBuyer, () => ({ inputs }));
+  for (const name of ["seller", "arbiter"])
+    world.home(name).handle(twoBuyer, () => ({ inputs }), { with: ["contact"] });
   const run = world
     .home("buyer")
     .start(twoBuyer, { participants: { buyer1: buyer, buyer2: arbiter, seller }, inputs });
@@ -219,7 +225,9 @@ it("declines, refuses bad input, and works across epoch lengths, a relay move an
     missing: [readCard(shop).id],
   });
   expect(world.clock.now - start).toBe(30);
-  world.home("shop").handle(checkout, () => ({ decline: "closed on Sundays" }));
+  world
+    .home("shop")
+    .handle(checkout, () => ({ decline: "closed on Sundays" }), { with: ["contact"] });
   await expect(world.run(order(ann, shop).result)).rejects.toThrow(/closed on Sundays/);
 
   await world.run(world.home("shop").moveRelay("ws://moved.invalid/token"));
@@ -238,7 +246,9 @@ it("declines, refuses bad input, and works across epoch lengths, a relay move an
     epoch: () => time.epoch() * 10,
     at: (due, ...rest) => time.at(Math.ceil(due / 10), ...rest),
   };
-  (await world.open("shop", { time: tenths })).handle(checkout, () => ({ inputs: {} }));
+  (await world.open("shop", { time: tenths })).handle(checkout, () => ({ inputs: {} }), {
+    with: ["contact"],
+  });
   world.skew("shop", DAY);
   expect(await world.run(order(ann, shop).result)).toEqual({ order: "tea to Elm Street" });
   await expect(
@@ -262,7 +272,7 @@ it("durations follow an account's epoch length, and a different one is named", a
   await expect(world.run(laptop.start(checkout, starting).result)).rejects.toThrow(
     `by epoch ${start + 8}`,
   );
-  world.home("phone").handle(checkout, () => ({ inputs: {} }));
+  world.home("phone").handle(checkout, () => ({ inputs: {} }), { with: ["contact"] });
   await expect(world.run(laptop.start(checkout, starting).result)).rejects.toThrow(
     /clock of phone has epochs of 1000 ms/,
   );
@@ -284,7 +294,7 @@ it("keeps a newer release's message, reads past it, and delivers kept messages a
   );
   const future = encode({ version: 3 });
   void logs?.append(channel, future);
-  world.home("shop").handle(checkout, () => ({ inputs: {} }));
+  world.home("shop").handle(checkout, () => ({ inputs: {} }), { with: ["contact"] });
   expect(await world.run(order(world.home("ann"), shop).result)).toEqual({
     order: "tea to Elm Street",
   });
@@ -299,7 +309,7 @@ it("keeps a newer release's message, reads past it, and delivers kept messages a
   });
   await world.settle();
   stop?.();
-  (await world.open("shop")).handle(checkout, () => ({ inputs: {} }));
+  (await world.open("shop")).handle(checkout, () => ({ inputs: {} }), { with: ["contact"] });
   expect(await world.run(run.result)).toEqual({ order: "tea to Oak Street" });
   expect(newer.names().map((name) => [...newer.read(name)])).toEqual([[...future]]);
 });
@@ -313,9 +323,13 @@ it.each(["handler", "version"])(
     await world.pass(20);
     world.offline("buyer");
     const connect = vi.spyOn(world.relay, "connect");
-    world.home("seller").handle(cause === "handler" ? escrow : { ...escrow, digest: "00" }, () => ({
-      decline: "no",
-    }));
+    world.home("seller").handle(
+      cause === "handler" ? escrow : { ...escrow, digest: "00" },
+      () => ({
+        decline: "no",
+      }),
+      { with: ["contact"] },
+    );
     await world.settle();
     expect(connect.mock.calls.map(([, url]) => url)).toEqual([parseCard(cards.buyer).inbox]);
     world.online("buyer");
@@ -335,10 +349,14 @@ it("a stranger cannot pass for an account device, or make a device with TLS dial
   const shop = await party(world, "shop", "wss");
   const { id } = readCard(await party(world, "ann"));
   const askers: unknown[] = [];
-  world.home("shop").handle(checkout, ({ from, contact: asker, session }) => {
-    askers.push(from, asker?.id, session.participants.customer);
-    return { decline: "unknown" };
-  });
+  world.home("shop").handle(
+    checkout,
+    ({ from, contact: asker, session }) => {
+      askers.push(from, asker?.id, session.participants.customer);
+      return { decline: "unknown" };
+    },
+    { with: ["contact"] },
+  );
   await expect(world.run(order(world.home("ann"), shop).result)).rejects.toMatchObject({
     code: "Timeout",
   });
@@ -384,10 +402,12 @@ it("a family spans parties, with the starter in it and a member that comes late"
     home.start(auction, { ...terms, participants: { seller, bidder: [buyer, home.id] } }),
   ).toThrow(/twice|more than once/);
   await world.close("arbiter");
-  world.home("seller").handle(auction, () => ({ inputs: terms.inputs }));
+  world.home("seller").handle(auction, () => ({ inputs: terms.inputs }), { with: ["contact"] });
   const run = home.start(auction, { ...terms, participants });
   await world.pass(600);
-  (await world.open("arbiter")).handle(auction, () => ({ inputs: { limit: 30, address: "Oak" } }));
+  (await world.open("arbiter")).handle(auction, () => ({ inputs: { limit: 30, address: "Oak" } }), {
+    with: ["contact"],
+  });
   expect(await world.run(run.result)).toEqual({ price: 30, address: "Oak" });
   await world.settle();
   const text = JSON.stringify(home.receipt(run.session.id));

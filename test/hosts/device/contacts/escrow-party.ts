@@ -22,7 +22,7 @@ const joining = {
   save: (result: string) => report({ result }),
 } as const;
 process.on("message", (order: string | Record<"buyer" | "seller" | "arbiter", string>) => {
-  if (order === "handle") home.handle(escrow, () => joining);
+  if (order === "handle") home.handle(escrow, () => joining, { with: ["contact"] });
   else if (typeof order === "string") report({ receipt: JSON.stringify(home.receipt(order)) });
   else
     report({

@@ -15,7 +15,7 @@ async function market(annHost: string, shopHost: string) {
   });
   const open = async (name: string) => {
     const home = await world.open(name);
-    home.handle(checkout, () => (offers.push(name), joining(name)));
+    home.handle(checkout, () => (offers.push(name), joining(name)), { with: ["contact"] });
     return home;
   };
   const visit = async (name: string) => {
@@ -103,10 +103,13 @@ describe.each([
       (await order()).result.catch((error: unknown) => (failure = error));
       const runs: SessionRun<unknown>[] = [];
       world.offline("ann");
-      (await world.open("shop")).handle(checkout, () =>
-        how === "declined"
-          ? { decline: "no" }
-          : { inputs: {}, onRun: (run) => void runs.push(run) },
+      (await world.open("shop")).handle(
+        checkout,
+        () =>
+          how === "declined"
+            ? { decline: "no" }
+            : { inputs: {}, onRun: (run) => void runs.push(run) },
+        { with: ["contact"] },
       );
       await world.pass(60);
       for (const run of runs) run.cancel();
@@ -169,7 +172,7 @@ describe.each(["ann.invalid", "shop.invalid"])("with the shop's inbox at %s, an 
     const run = world.home("ann").start(protocol, { participants, pace: DAY });
     run.result.catch(() => undefined);
     const reopenShop = async () => {
-      (await world.open("shop")).handle(protocol, () => ({}));
+      (await world.open("shop")).handle(protocol, () => ({}), { with: ["contact"] });
       await world.pass(60);
     };
     return { world, protocol, charges, run, reopenShop };
@@ -177,7 +180,7 @@ describe.each(["ann.invalid", "shop.invalid"])("with the shop's inbox at %s, an 
 
   it("comes again to a party that has joined, and the sender goes quiet once it is confirmed", async () => {
     const { world, protocol, charges, run, reopenShop } = await ordering(false);
-    world.home("shop").handle(protocol, () => ({}));
+    world.home("shop").handle(protocol, () => ({}), { with: ["contact"] });
     await world.pass(30);
     await world.close("shop");
     await world.pass(60);
@@ -194,7 +197,7 @@ describe.each(["ann.invalid", "shop.invalid"])("with the shop's inbox at %s, an 
 
   it("is confirmed although the first attempt fails", async () => {
     const { world, protocol, run, reopenShop } = await ordering(false);
-    world.home("shop").handle(protocol, () => ({}));
+    world.home("shop").handle(protocol, () => ({}), { with: ["contact"] });
     await world.pass(30);
     await world.close("shop");
     run.cancel();
@@ -212,7 +215,7 @@ describe.each(["ann.invalid", "shop.invalid"])("with the shop's inbox at %s, an 
     await world.close("shop");
     await world.pass(120);
     const restore = world.relay.backup(host);
-    world.home("bob").handle(protocol, () => ({ decline: "no" }));
+    world.home("bob").handle(protocol, () => ({ decline: "no" }), { with: ["contact"] });
     await world.pass(DAY);
     restore();
     await world.pass(5);
@@ -226,7 +229,7 @@ it("sends an answer from the archive after a restart, to a party that stays conn
   let failure: unknown;
   (await order()).result.catch((error: unknown) => (failure = error));
   world.offline("ann");
-  (await world.open("shop")).handle(checkout, () => ({ decline: "no" }));
+  (await world.open("shop")).handle(checkout, () => ({ decline: "no" }), { with: ["contact"] });
   await world.pass(60);
   await world.close("shop");
   world.relay.wipe("ann.invalid");

@@ -39,7 +39,8 @@ async function uploading(shopHost: string, shops = ["shop"]) {
     run.result.catch(() => undefined);
     return run;
   };
-  const openShop = async () => void (await world.open("shop")).handle(protocol, () => ({}));
+  const openShop = async () =>
+    void (await world.open("shop")).handle(protocol, () => ({}), { with: ["contact"] });
   /** The sizes of the messages that go to the shop's relay from now on. */
   const record = () => {
     const from = world.relay.inboxes.get(shopHost)?.length;

@@ -71,10 +71,14 @@ export class Host {
       },
     });
     this.device.home = home;
-    home.handle(program, async () => {
-      if (chance.happens(0.15)) await world.sleep(chance.between(1, 5));
-      return { ...this.joining(user), onRun: (run) => this.follow(run, user) };
-    });
+    home.handle(
+      program,
+      async () => {
+        if (chance.happens(0.15)) await world.sleep(chance.between(1, 5));
+        return { ...this.joining(user), onRun: (run) => this.follow(run, user) };
+      },
+      { with: ["contact"] },
+    );
   }
 
   get user(): User {

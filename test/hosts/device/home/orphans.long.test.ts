@@ -96,10 +96,14 @@ describe.each(KINDS)("a charge (%s)", (kind) => {
     const shop = await Shop.create(kind);
     const { world } = shop;
     const askers: unknown[] = [];
-    world.home("shop").handle(shop.protocol, () => ({
-      onOrphan: ({ contact, status }) => void askers.push([contact?.name, status]),
-      onRun: () => undefined,
-    }));
+    world.home("shop").handle(
+      shop.protocol,
+      () => ({
+        onOrphan: ({ contact, status }) => void askers.push([contact?.name, status]),
+        onRun: () => undefined,
+      }),
+      { with: ["contact"] },
+    );
     shop.charged = () => world.sleep(8);
     const run = shop.order();
     await world.until(() => shop.charges.length > 0);

@@ -14,10 +14,14 @@ it("a handler sees who plays every role", async () => {
   const laptop = await world.account(["laptop", "phone"], ["aunt"]);
   const stranger = await world.account(["stranger"]);
   const seen: unknown[] = [];
-  world.home("phone").handle(auction, ({ players: { seller, bidder } }) => {
-    seen.push([seller, ...bidder]);
-    return { decline: "only looking" };
-  });
+  world.home("phone").handle(
+    auction,
+    ({ players: { seller, bidder } }) => {
+      seen.push([seller, ...bidder]);
+      return { decline: "only looking" };
+    },
+    { with: ["contact", "guardian"] },
+  );
   laptop.start(auction, {
     ...terms,
     participants: { seller: "laptop", bidder: ["phone", "aunt"] },
@@ -40,38 +44,134 @@ it("a handler sees who plays every role", async () => {
   ]);
 });
 
-it.each([
-  ["no schema", { uncheckedParams: true }, ["laptop"], 1],
-  ["a schema", { params: v.object({}) }, ["laptop", "aunt", "stranger", "stranger"], 0],
-])(
-  "params with %s reach a handler from the right starters",
-  async (_, fields, admitted, reports) => {
-    const world = new World();
-    await world.account(["laptop", "phone"], ["aunt"]);
-    await world.account(["stranger"]);
-    const scripts = {
-      a: scriptOf("a", say("Hi", "hi"), hear("Ho", "b")),
-      b: scriptOf("b", hear("Hi", "a"), say("Ho", "ho")),
-    };
-    const protocol = { ...protocolOf(scripts), ...fields };
-    const handler = vi.fn<() => object>(() => ({}));
-    world.home("phone").handle(protocol, handler);
-    const card = await world.home("phone").card();
-    const completed: string[] = [];
-    for (const a of ["laptop", "aunt", "stranger", "stranger"]) {
-      const run = world
+const greeting = protocolOf({
+  a: scriptOf("a", say("Hi", "hi"), hear("Ho", "b")),
+  b: scriptOf("b", hear("Hi", "a"), say("Ho", "ho")),
+});
+
+/** Each starter greets `to`, by its card if it is the stranger. Returns those that got an answer. */
+async function answered(
+  world: World,
+  to: string,
+  starters: readonly string[],
+  protocol = greeting,
+): Promise<readonly string[]> {
+  const card = await world.home(to).card();
+  const completed: string[] = [];
+  for (const a of starters) {
+    const participants = { a, b: a === "stranger" ? card : to };
+    await world.run(
+      world
         .home(a)
-        .start(protocol, { participants: { a, b: a === "stranger" ? card : "phone" } });
-      run.result.then(
-        () => completed.push(a),
-        () => undefined,
+        .start(protocol, { participants })
+        .result.then(
+          () => completed.push(a),
+          (error: unknown) => expect(error).toMatchObject({ reason: "Declined" }),
+        ),
+    );
+  }
+  return completed;
+}
+
+describe("with", () => {
+  it.each([
+    ["phone", [], ["laptop"], ['["guardian"]', '["contact"]']],
+    ["phone", ["guardian"], ["laptop", "aunt", "aunt"], ['["guardian", "contact"]']],
+    ["phone", ["contact"], ["laptop", "stranger", "stranger"], ['["contact", "guardian"]']],
+    ["uncle", [], [], ['["device"]', '["guardian"]', '["contact"]']],
+    ["uncle", ["device"], ["laptop"], ['["device", "guardian"]', '["device", "contact"]']],
+  ] as const)("on %s as %j admits %j", async (to, kinds, admitted, advice) => {
+    const world = new World();
+    await world.account(["laptop", "phone"], ["aunt", "uncle"]);
+    await world.account(["stranger"]);
+    const handler = vi.fn<() => object>(() => ({}));
+    world.home(to).handle(greeting, handler, kinds.length > 0 ? { with: kinds } : undefined);
+    const starters = ["laptop", "aunt", "aunt", "stranger", "stranger"];
+    expect(await answered(world, to, starters)).toEqual(admitted);
+    expect(handler).toHaveBeenCalledTimes(admitted.length);
+    expect(world.errors).toEqual(
+      advice.map((list) => expect.stringContaining(`handler, { with: ${list} })`)),
+    );
+  });
+
+  it.each([
+    ["aunt", "guardian"],
+    ["tablet", "unknown"],
+  ])("is needed for %s in a family, whoever starts", async (other, kind) => {
+    const world = new World();
+    const laptop = await world.account(["laptop", "phone", "tablet"], ["aunt"]);
+    const participants = { seller: "laptop", bidder: ["phone", other] };
+    laptop.start(auction, { ...terms, participants, pace: 1000 });
+    await world.run(laptop.removeDevice("tablet"));
+    await world.settle();
+    const handler = vi.fn<() => typeof terms>(() => terms);
+    world.home("phone").handle(auction, handler);
+    await world.settle();
+    expect(handler).not.toHaveBeenCalled();
+    expect(world.device("phone").errors.map(String)).toEqual([
+      expect.stringContaining(`{ with: ["${kind}"] }`),
+    ]);
+  });
+
+  it("does not count a recovery's new device among the owner's", async () => {
+    const world = new World();
+    const phone = await world.account(["phone"], ["aunt", "uncle"]);
+    await world.run(phone.makeKey("dkd", { members: ["phone"], threshold: 1 }));
+    await world.run(phone.entrust("dkd", { members: ["aunt", "uncle"], threshold: 2 }));
+    await world.close("phone");
+    const { recovered } = await world.recover("aunt", "new");
+    world.home("aunt").handle(greeting, () => ({}), { with: ["device"] });
+    await world.pass(60);
+    expect(await answered(world, "aunt", ["new"])).toEqual([]);
+    await world.run(recovered);
+    expect(await answered(world, "aunt", ["new"])).toEqual(["new"]);
+  });
+
+  it("is not needed to resume a session", async () => {
+    const shop = await Shop.create("contacts");
+    const { world } = shop;
+    const release = shop.holdOrders();
+    shop.serve();
+    const run = shop.order();
+    await world.settle();
+    await world.close("shop");
+    (await world.open("shop")).handle(shop.protocol, () => ({}));
+    release();
+    expect(await world.run(run.result)).toEqual({ text: "paid" });
+  });
+
+  it.each([{ with: "contact" }, { with: ["contacts"] }, ["contact"], { wiht: [] }, null])(
+    "refuses the options %j, and registers nothing",
+    async (options) => {
+      const phone = await new World().account(["phone"]);
+      expect(() => phone.handle(greeting, () => ({}), options as never)).toThrow(
+        'Pass { with: ["contact"] }',
       );
-      await world.pass(5);
-    }
-    expect([completed, handler.mock.calls.length]).toEqual([admitted, admitted.length]);
-    expect(world.errors).toEqual(Array(reports).fill(expect.stringContaining("params: z.object(")));
-  },
-);
+      expect(() => phone.handle(greeting, () => ({}))).not.toThrow();
+    },
+  );
+});
+
+it("params need a schema, unless the user's own device has chosen them", async () => {
+  const world = new World();
+  await world.account(["laptop", "phone"], ["aunt"]);
+  await world.account(["stranger"]);
+  const [phone, aunt] = [world.home("phone"), world.home("aunt")];
+  const unchecked = { ...greeting, uncheckedParams: true as const };
+  expect(() => phone.handle(unchecked, () => ({}), { with: ["contact"] })).toThrow(
+    "params: z.object(",
+  );
+  const stop = phone.handle(unchecked, () => ({}), { with: ["guardian"] });
+  aunt.handle(unchecked, () => ({}), { with: ["device"] });
+  expect(await answered(world, "phone", ["laptop", "aunt", "aunt"], unchecked)).toEqual(["laptop"]);
+  expect(await answered(world, "aunt", ["laptop"], unchecked)).toEqual([]);
+  expect(world.errors).toEqual(Array(2).fill(expect.stringContaining("params: z.object(")));
+  stop();
+  const checked = { ...greeting, params: v.object({}) };
+  phone.handle(checked, () => ({}), { with: ["contact", "guardian"] });
+  const all = ["laptop", "aunt", "stranger"];
+  expect(await answered(world, "phone", all, checked)).toEqual(all);
+});
 
 describe.each(KINDS)("a handler (%s)", (kind) => {
   it("sees no contact for the session that its device started, and resumes it", async () => {
@@ -96,11 +196,15 @@ describe.each(KINDS)("a handler (%s)", (kind) => {
     const { world } = shop;
     const signals = new Map<string, AbortSignal>();
     let isSlow = true;
-    world.home("shop").handle(shop.protocol, async ({ session }, { signal }) => {
-      signals.set(session.id, signal);
-      if (isSlow) await world.sleep(100);
-      return {};
-    });
+    world.home("shop").handle(
+      shop.protocol,
+      async ({ session }, { signal }) => {
+        signals.set(session.id, signal);
+        if (isSlow) await world.sleep(100);
+        return {};
+      },
+      { with: ["contact"] },
+    );
     const runs = [shop.order(), shop.order({ expires: world.clock.now + 50 }), shop.order()];
     const told = () => runs.map(({ session }) => signals.get(session.id)?.aborted);
     await world.pass(5);
@@ -132,7 +236,9 @@ function expectPrintable(texts: readonly unknown[]): void {
 describe.each(KINDS)("a peer's text (%s)", (kind) => {
   it("is printable in the error and the notices of a decline", async () => {
     const shop = await Shop.create(kind);
-    shop.world.home("shop").handle(shop.protocol, () => ({ decline: HOSTILE }));
+    shop.world
+      .home("shop")
+      .handle(shop.protocol, () => ({ decline: HOSTILE }), { with: ["contact"] });
     const run = shop.order();
     const error = await shop.world.run(run.result.catch((each: unknown) => each));
     expect(error).toMatchObject({ reason: "Declined", detail: expect.stringContaining("FORGED") });
@@ -146,7 +252,9 @@ describe.each(KINDS)("a peer's text (%s)", (kind) => {
     const [notices, roles]: [Notice[], string[]] = [[], []];
     await world.close("shop");
     const home = await world.open("shop", { observe: (notice) => notices.push(notice) });
-    home.handle(protocol, ({ players }) => (roles.push(...Object.keys(players)), {}));
+    home.handle(protocol, ({ players }) => (roles.push(...Object.keys(players)), {}), {
+      with: ["contact"],
+    });
     const digest = field === "digest" ? HOSTILE : protocol.digest;
     const extra = field === "role" ? { [HOSTILE]: "customer" } : {};
     const scripts = Object.values(protocol.scripts).map((one) => [one.role, { ...one, digest }]);

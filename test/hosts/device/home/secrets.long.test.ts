@@ -94,7 +94,9 @@ async function scene(kind: Kind, issuer: Actions<"issuer">, holder: Actions<"hol
       observe,
       onError: report,
     });
-    home.handle(rotation, () => ({ actions, onRun: (run) => follow(name, run) }));
+    home.handle(rotation, () => ({ actions, onRun: (run) => follow(name, run) }), {
+      with: ["contact"],
+    });
   };
   await world.close(...NAMES);
   for (const name of NAMES) await open(name);

@@ -74,7 +74,7 @@ export class Shop {
   /** Joins and resumes every order. */
   serve(name = "shop"): void {
     const onRun = ({ result }: SessionRun<unknown>): void => void result.catch(() => undefined);
-    this.world.home(name).handle(this.protocol, () => ({ onRun }));
+    this.world.home(name).handle(this.protocol, () => ({ onRun }), { with: ["contact"] });
   }
 
   async reopen(name = "shop", options: Partial<OpenHomeOptions> = {}): Promise<void> {

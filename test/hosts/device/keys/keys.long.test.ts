@@ -63,10 +63,14 @@ async function scene(kind: (typeof KINDS)[number], desk = "desk") {
       (error: unknown) => (ends[name] = error),
     );
   const serve = (name: string) =>
-    world.home(name).handle(contribute, () => ({
-      actions: { holder, reader },
-      onRun: (run) => follow(name, run),
-    }));
+    world.home(name).handle(
+      contribute,
+      () => ({
+        actions: { holder, reader },
+        onRun: (run) => follow(name, run),
+      }),
+      { with: ["contact"] },
+    );
   HOLDERS.forEach(serve);
   const cards = await world.run(Promise.all(HOLDERS.map((name) => world.home(name).card())));
   const pinned = await laptop.publicPackage("vault");
@@ -328,11 +332,15 @@ describe("between contacts", () => {
       holder: ["laptop", ...cards.slice(1)],
     };
     const invite = async (keys: Record<string, PublicPackage> | undefined) => {
-      const stop = desk.handle(contribute, () => ({
-        actions,
-        keys,
-        onRun: ({ result }) => void result.catch(() => undefined),
-      }));
+      const stop = desk.handle(
+        contribute,
+        () => ({
+          actions,
+          keys,
+          onRun: ({ result }) => void result.catch(() => undefined),
+        }),
+        { with: ["contact"] },
+      );
       return world.run(laptop.start(contribute, { participants, actions }).result).finally(stop);
     };
     await expect(invite(undefined)).rejects.toMatchObject({
@@ -396,7 +404,8 @@ it("a called choreography needs no handler of its own", async () => {
   const warnings = collectWarnings();
   const give = gate();
   const holder = { Ask: { Give: async () => (await give.passed, 1) } };
-  for (const name of HOLDERS) world.home(name).handle(separately, () => ({ actions: { holder } }));
+  for (const name of HOLDERS)
+    world.home(name).handle(separately, () => ({ actions: { holder } }), { with: ["contact"] });
   const run = world.home("desk").start(separately, {
     participants: { reader: "desk", holder: HOLDERS },
     actions: { reader: { Ask: { Take: () => 1 } } },
@@ -461,9 +470,13 @@ it("a device that learns that it was removed as lost uses its share no more", as
   const tablet = await world.open("tablet");
   await world.settle();
   expect((await tablet.status()).standing).toBe("removed");
-  tablet.handle(pair, () => ({
-    actions: { left: { Give: ({ keys }) => keys.vault.share.length } },
-  }));
+  tablet.handle(
+    pair,
+    () => ({
+      actions: { left: { Give: ({ keys }) => keys.vault.share.length } },
+    }),
+    { with: ["contact"] },
+  );
   const run = desk.start(pair, {
     participants: { left: card, right: "desk" },
     keys: { vault },

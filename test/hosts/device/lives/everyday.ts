@@ -163,7 +163,7 @@ async function peerOf({ world }: Life): Promise<Home> {
   if (world.devices.has("peer")) return world.home("peer");
   await world.run(createAccount(world.device("peer").options(), "peer", "ws://peer.invalid"));
   const peer = await world.open("peer");
-  peer.handle(checkout, () => ({ inputs: { cents: 450 } }));
+  peer.handle(checkout, () => ({ inputs: { cents: 450 } }), { with: ["contact"] });
   for (const keyset of ["sig", "link"])
     await world.run(peer.makeKey(keyset, { members: ["peer"], threshold: 1 }));
   return peer;

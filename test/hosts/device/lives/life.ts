@@ -301,8 +301,8 @@ export class Life {
       this.retention === undefined ? undefined : (`${BigInt(this.retention)}s` as const);
     const given = { ...device.options(), ...present({ passphrase, retention }), ...options };
     const home = await Home.open(given);
-    home.handle(pingPong, () => ({ onRun: () => undefined }));
-    home.handle(checkout, () => ({ inputs: { cents: 450 } }));
+    home.handle(pingPong, () => ({ onRun: () => undefined }), { with: ["device", "guardian"] });
+    home.handle(checkout, () => ({ inputs: { cents: 450 } }), { with: ["contact"] });
     device.home = home;
     this.onOpen(home, machine);
     const isGuardian = home.account.agent.ledger.state.member(id)?.kind === "guardian";
