@@ -12,6 +12,18 @@ export function noSpaceToGrow({ freeSpace }: DatabaseOwner): Fault {
   return { what: "the disk is full", todo: `Free space on that disk, or ${freeSpace}` };
 }
 
+export function noSpaceToRewrite(lackingBytes: number): Fault {
+  return {
+    what: "the disk has no space to rewrite it, so parts of deleted data remain in it",
+    todo: `Free ${Math.ceil(lackingBytes / 1e6) + 4} MB on that disk`,
+  };
+}
+
+export const LONG_READ: Fault = {
+  what: "another program keeps reading it, so parts of deleted data remain in it",
+  todo: "End that program's transaction, or wait for its backup to finish",
+};
+
 export function fileReplaced({ program }: DatabaseOwner): Fault {
   return {
     what: "the file was moved, replaced or deleted while it was open",

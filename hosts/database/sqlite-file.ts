@@ -30,11 +30,13 @@ import type { DatabaseOwner } from "./owner.ts";
 import { connectSqlite } from "./sqlite-connection.ts";
 import type { SqliteConnection, Statement } from "./sqlite-connection.ts";
 import {
+  LONG_READ,
   isBusy,
   logConflict,
   logRemoved,
   mayLackSpace,
   noSpaceToGrow,
+  noSpaceToRewrite,
   noSpaceToWrite,
   fileReplaced,
   sqliteError,
@@ -62,8 +64,8 @@ const WRITE_KEYWORDS = /\b(?:INSERT|UPDATE|DELETE|REPLACE|CREATE|ALTER|DROP)\b/i
 const POLL_MS = 2;
 const PAUSE_MS = 6;
 /**
- * The largest database that is vacuumed while in use. Rewriting this much blocks other writers for
- * about a second.
+ * The largest database that is vacuumed while in use only to shrink it. Rewriting this much blocks
+ * other writers for about a second.
  */
 const QUICK_VACUUM_BYTES = 100e6;
 /**
@@ -72,6 +74,8 @@ const QUICK_VACUUM_BYTES = 100e6;
  */
 const MAX_KEPT_LOG_BYTES = 8e6;
 const MIN_RECLAIMED_BYTES = 1e6;
+/** SQLite's default. */
+const AUTOCHECKPOINT_PAGES = 1000;
 /** The limit on symbolic links to follow, since they can form a cycle. */
 const MAX_LINKS = 40;
 /**
@@ -257,6 +261,32 @@ export class SqliteFile {
     if (canShrink === 0 && unused > reclaimThreshold(total)) await this.#vacuum(total - unused);
   }
 
+  /**
+   * Rewrites the file and empties its log, so that neither holds any part of a deleted row. Other
+   * writers wait meanwhile. `secure_delete` is not enough: it misses the copies that SQLite leaves
+   * in a page when it moves rows to another, and all that was deleted before it was set.
+   * @param afterwards a statement to run directly after the rewrite, before any other write
+   */
+  async overwriteDeleted(afterwards: string): Promise<void> {
+    const { total, unused } = await this.read(() => this.#usage());
+    const lacking = this.#bytesLackingToVacuum(total - unused);
+    if (lacking > 0) throw unusable(this.#owner, this.#path, noSpaceToRewrite(lacking));
+    // A long reader would keep the old pages. Find that out before the log grows by the whole file.
+    await this.#truncateLogFully();
+    await this.#queueWrite(true, () => {
+      // Delay the checkpoint, so that other processes hardly see the rewrite without `afterwards`.
+      this.exec("PRAGMA wal_autocheckpoint = 0");
+      try {
+        this.exec(vacuumSql(total - unused));
+        this.exec(afterwards);
+      } finally {
+        this.exec(`PRAGMA wal_autocheckpoint = ${AUTOCHECKPOINT_PAGES}`);
+      }
+    });
+    await this.#truncateLogFully();
+    this.#space.holdReserve();
+  }
+
   /** Closes the file at once. The promise waits for the end of a child process that is left idle. */
   close(): Promise<void> {
     try {
@@ -287,14 +317,29 @@ export class SqliteFile {
    * from an earlier release needs this once before it can shrink in steps.
    */
   async #vacuum(liveBytes: number): Promise<void> {
-    if (this.#space.freeBytes < 2 * liveBytes) return;
-    const store = liveBytes > QUICK_VACUUM_BYTES ? "FILE" : "MEMORY";
-    await this.#queueWrite(true, () =>
-      this.exec(
-        `PRAGMA temp_store = ${store}; PRAGMA auto_vacuum = INCREMENTAL; VACUUM; PRAGMA temp_store = DEFAULT`,
-      ),
-    );
+    if (this.#bytesLackingToVacuum(liveBytes) > 0) return;
+    await this.#queueWrite(true, () => this.exec(vacuumSql(liveBytes)));
     await this.truncateFiles();
+  }
+
+  /** A vacuum writes the data twice: to a temporary file, and to the log, whose space it reuses. */
+  #bytesLackingToVacuum(liveBytes: number): number {
+    return 2 * liveBytes - this.#space.freeBytes - this.#space.logBytes;
+  }
+
+  /** Like `truncateFiles`, but waits for readers until the deadline, and fails if the log stays. */
+  async #truncateLogFully(): Promise<void> {
+    const truncate = (): boolean => {
+      this.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+      if (this.#space.logBytes > 0) return false;
+      nodeFiles.sync(`${this.#path}-wal`);
+      return true;
+    };
+    const deadline = this.#clock.epoch() + DEADLINE_MS;
+    while (!(await this.#queueWrite(true, truncate))) {
+      if (this.#clock.epoch() >= deadline) throw unusable(this.#owner, this.#path, LONG_READ);
+      await pause(this.#clock, PAUSE_MS);
+    }
   }
 
   /**
@@ -480,6 +525,11 @@ function isLink(path: string): boolean {
   } catch {
     return false;
   }
+}
+
+function vacuumSql(liveBytes: number): string {
+  const store = liveBytes > QUICK_VACUUM_BYTES ? "FILE" : "MEMORY";
+  return `PRAGMA temp_store = ${store}; PRAGMA auto_vacuum = INCREMENTAL; VACUUM; PRAGMA temp_store = DEFAULT`;
 }
 
 function reclaimThreshold(totalBytes: number): number {

@@ -15,7 +15,7 @@ import type { Services } from "./channels.ts";
 import { Connection } from "./connection.ts";
 import { authenticate, hashToken } from "./credentials.ts";
 import type { DatabaseWatch } from "./database-watch.ts";
-import { DEFAULT_ACCOUNT } from "./default-token.ts";
+import { DEFAULT_ACCOUNT } from "./store/accounts.ts";
 import { LogSession } from "./log-session.ts";
 import type { RelayContext } from "./logs.ts";
 import { Inboxes } from "./inboxes.ts";

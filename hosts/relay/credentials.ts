@@ -21,6 +21,7 @@ import {
 } from "./store/accounts.ts";
 import type { AccountRow } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
+import { erase } from "./store/erasure.ts";
 import { purge } from "./store/messages.ts";
 
 /**
@@ -52,7 +53,8 @@ export interface RelayCredentials {
   ) => Promise<string>;
   /**
    * Revokes the token. Every process closes its connections within ten seconds. `purge` also
-   * deletes its messages and frees their space.
+   * deletes its messages and frees their space. With SQLite, it then rewrites the database, so that
+   * no part of them stays in the relay's files.
    */
   readonly revoke: (
     name: string,
@@ -136,6 +138,7 @@ export function credentialsIn(
         await recordPurge(database, name, below);
         await listener?.onPurge(row, below);
         await purge(database, name, below);
+        await erase(database);
       } catch (error) {
         throw purgeStopped(name, error);
       }

@@ -14,6 +14,7 @@ import {
 } from "./store/accounts.ts";
 import type { AccountRow, Credentials } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
+import { erase, isErasureDue } from "./store/erasure.ts";
 import { databaseId, initSetting, readSetting, writeSetting } from "./store/settings.ts";
 
 export interface WatchListener {
@@ -67,6 +68,8 @@ export class DatabaseWatch {
    * sequence number below which to delete.
    */
   readonly #purgesDue = new Map<string, number>();
+  /** True from a start or a restore until the purges that it found have been erased. */
+  #mayNeedErasure = false;
   #isPurging = false;
   /** The latest check for outside changes to the database, after which the next one begins. */
   #latestCheck: Promise<unknown> = Promise.resolve();
@@ -173,6 +176,7 @@ export class DatabaseWatch {
    * revoked and still has messages.
    */
   #resumePurges({ accounts, purges }: Snapshot): void {
+    this.#mayNeedErasure = purges.size > 0;
     for (const [name, below] of purges) {
       const row = accounts.get(name);
       if (endsWithPurge(row, below) && row?.used !== 0) this.#purgesDue.set(name, below);
@@ -186,10 +190,23 @@ export class DatabaseWatch {
         await repeatPurge(this.#database, name, below);
         this.#purgesDue.delete(name);
       }
+      await this.#eraseIfDue();
     } catch (error) {
       this.#listener.report(error);
     }
     this.#isPurging = false;
+  }
+
+  async #eraseIfDue(): Promise<void> {
+    if (!this.#mayNeedErasure) return;
+    // Reset it first, since a restore may set it again meanwhile.
+    this.#mayNeedErasure = false;
+    try {
+      if (await isErasureDue(this.#database)) await erase(this.#database);
+    } catch (error) {
+      this.#mayNeedErasure = true;
+      throw error;
+    }
   }
 
   /**

@@ -12,11 +12,9 @@ import { writeWhole } from "../../runtime/platform/files.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { authenticate, hashToken, newToken } from "./credentials.ts";
-import { recordChange, stampOf } from "./store/accounts.ts";
+import { DEFAULT_ACCOUNT, recordChange, stampOf } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
 import { databaseId, initSetting, readSetting, writeSetting } from "./store/settings.ts";
-
-export const DEFAULT_ACCOUNT = "default";
 
 /**
  * Sets up the default credential and returns its token. With SQLite, the file `token` determines

@@ -3,7 +3,6 @@
  * It acknowledges a message only after committing it, and keeps all its state in the database.
  */
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { isError } from "../../dsl/support/built-ins.ts";
 import { fileError } from "../../dsl/errors/file-error.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
@@ -81,7 +80,7 @@ export async function startRelayFor(
       : new CredentialJournal(database, folder, "serve", onError);
     await journal?.reconcile();
     const token = await defaultToken(database, folder, clock, onError);
-    await importOldDocumentsOnce(join(folder, "documents"), context, onError);
+    await importOldDocumentsOnce(context, onError);
     const logs = new Logs(context);
     const topics = new Topics(database, context.metrics);
     await listenToOtherProcesses(database, logs, topics);
@@ -202,10 +201,10 @@ function listenToOtherProcesses(
  * records that they have been imported.
  */
 async function importOldDocumentsOnce(
-  documents: string,
   context: RelayContext,
   onError: (error: Error) => void,
 ): Promise<void> {
+  const documents = context.database.oldDocuments;
   if (!existsSync(documents) || (await readSetting(context.database, "imported")) !== undefined)
     return;
   const { importDocuments } = await import("./automerge/format1-folder.ts");

@@ -13,6 +13,8 @@ import type { Database } from "./database.ts";
 import { purge } from "./messages.ts";
 import { writeSetting } from "./settings.ts";
 
+/** The account of the token that the relay prints. */
+export const DEFAULT_ACCOUNT = "default";
 /**
  * The least amount by which a credential change raises an account's `last_seq`. It exceeds the
  * messages that an account can store between two checks of the credentials, so that a check can

@@ -69,6 +69,8 @@ interface PeerListener {
 export type DatabaseUse = "serve" | "manage" | "read";
 
 export interface Database extends DatabaseConnection {
+  /** The folder in which a version 0.1 relay kept its Automerge documents. */
+  readonly oldDocuments: string;
   /**
    * Stores messages in one durable transaction. `messages` must be sorted by account. An account's
    * sequence numbers become visible in order.
@@ -84,6 +86,8 @@ export interface Database extends DatabaseConnection {
    * there is much.
    */
   readonly shrink: (isThorough: boolean) => Promise<void>;
+  /** Removes every part of the deleted messages from the database's files, if the relay can. */
+  readonly overwriteDeleted: () => Promise<void>;
   /**
    * Returns a string that changes whenever the data may have been replaced, as by a restore or a
    * failover.
@@ -95,6 +99,9 @@ export interface Database extends DatabaseConnection {
   /** Sends ASCII text to the other processes, in order and at most once. Returns false if it is dropped at once. */
   readonly broadcast: (text: string) => boolean;
 }
+
+/** The part of a `Database` that SQLite and PostgreSQL each implement. */
+export type Engine = Omit<Database, "oldDocuments">;
 
 export const SETTINGS: Table = settingsTable("aura_settings");
 export const INSERT_VERSION = `INSERT INTO aura_settings (name, value) VALUES ('version', '${SCHEMA_VERSION}')`;

@@ -35,15 +35,17 @@ export async function openDatabase(
   // Any file counts, since the oldest releases' folders have no database file.
   if (use === "serve" && url === undefined)
     checkStoreFolder("the relay's folder", folder, () => true);
+  const oldDocuments = join(folder, "documents");
   try {
     if (existsSync(join(folder, FORMAT_FILE))) refuseNewerFolder(nodeFiles, folder);
     if (url !== undefined) {
       const { openPostgres } = await withDriver("pg", import("./postgres.ts"));
-      return await openPostgres(url, clock, use);
+      return { ...(await openPostgres(url, clock, use)), oldDocuments };
     }
     nodeFiles.makeFolder(folder);
     const { openSqlite } = await withDriver("libsql", import("./sqlite.ts"));
-    return await openSqlite(resolve(folder, SQLITE_FILE), clock, use === "serve" ? use : "manage");
+    const access = use === "serve" ? use : "manage";
+    return { ...(await openSqlite(resolve(folder, SQLITE_FILE), clock, access)), oldDocuments };
   } catch (error) {
     throw fileError("Storage", `the relay cannot use ${folder}`, error);
   }

@@ -4,7 +4,7 @@ import { RELAY } from "../../database/owner.ts";
 import { Notifications } from "../../database/postgres-notifications.ts";
 import { PostgresPool } from "../../database/postgres-pool.ts";
 import { setUpStore } from "../../database/postgres-setup.ts";
-import type { Database, DatabaseUse } from "./database.ts";
+import type { DatabaseUse, Engine } from "./database.ts";
 import { appendMessages } from "./postgres-append.ts";
 import { Broadcasts } from "./postgres-broadcasts.ts";
 import { RELAY_LAYOUT } from "./postgres-layout.ts";
@@ -28,7 +28,7 @@ export async function openPostgres(
   url: string,
   clock: TimeSource,
   use: DatabaseUse,
-): Promise<Database> {
+): Promise<Engine> {
   const pool = new PostgresPool(url, clock, RELAY);
   const { suffix, warnings } = await setUpStore(
     pool,
@@ -41,7 +41,7 @@ export async function openPostgres(
   });
   const notifications = new Notifications(pool, clock, `aura_append${suffix}`);
   let broadcasts: Broadcasts | undefined;
-  const wake: Database["wake"] = (account, channel) =>
+  const wake: Engine["wake"] = (account, channel) =>
     notifications.announce([account, channel], `${notifications.process} ${account} ${channel}`);
   return {
     isShared: true,
@@ -62,6 +62,9 @@ export async function openPostgres(
     shrink: async (isThorough) => {
       if (isThorough) await vacuum(pool).catch(() => undefined);
     },
+    // The server's WAL keeps the messages whatever the relay does, and `VACUUM FULL` would stop
+    // every process. So that is left to the operator.
+    overwriteDeleted: async () => undefined,
     incarnation: async () => JSON.stringify(await pool.query(INCARNATION, [])),
     listen: ({ onAppend, onBroadcast, onReconnect, watched, onLatest }) => {
       broadcasts = new Broadcasts(notifications, clock, `aura_broadcast${suffix}`, onBroadcast);

@@ -10,7 +10,7 @@ import {
   SELECT_VERSION,
   tables,
 } from "./database.ts";
-import type { Appended, Database, NewMessage } from "./database.ts";
+import type { Appended, Engine, NewMessage } from "./database.ts";
 import { RELAY } from "../../database/owner.ts";
 import type { Statement } from "../../database/sqlite-connection.ts";
 import { sqliteError } from "../../database/sqlite-errors.ts";
@@ -52,8 +52,15 @@ const PLAN = `
 const INSERT = `
   INSERT INTO aura_messages SELECT $1, $2, seq, $3, $6, $7, $8, $9 FROM (${PLAN}) WHERE status = 'stored'`;
 const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_settings'";
-/** Detects a restore: SQLite's backup API, which `.restore` uses, raises the schema version. */
-const INCARNATION = "SELECT schema_version FROM pragma_schema_version";
+/**
+ * Detects a restore: SQLite's backup API, which `.restore` uses, raises the schema version. So does
+ * the rewrite after a purge, which loses nothing and is therefore subtracted.
+ */
+const INCARNATION = `
+  SELECT schema_version - coalesce((SELECT value FROM aura_settings WHERE name = 'rewrites'), 0) AS version
+  FROM pragma_schema_version`;
+const COUNT_REWRITE = `
+  INSERT INTO aura_settings VALUES ('rewrites', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1`;
 const INDEX_FILE_BYTES = 64 * 1024;
 /** A row of `PLAN`. An unknown account yields no row, and counts as revoked. */
 const plan = v.optional(
@@ -75,7 +82,7 @@ export async function openSqlite(
   name: string,
   clock: TimeSource,
   use: "serve" | "manage",
-): Promise<Database> {
+): Promise<Engine> {
   const path = targetOf(name);
   await waitForServedFiles(path, clock, RELAY);
   const file = await openFile(path, clock, use)
@@ -126,7 +133,7 @@ async function openFile(path: string, clock: TimeSource, access: Access): Promis
   }
 }
 
-function asDatabase(file: SqliteFile, unlock: (() => void) | undefined): Database {
+function asDatabase(file: SqliteFile, unlock: (() => void) | undefined): Engine {
   return {
     isShared: false,
     query: (sql, parameters) => file.query(sql, parameters),
@@ -137,6 +144,7 @@ function asDatabase(file: SqliteFile, unlock: (() => void) | undefined): Databas
       ),
     nextBatch: () => file.nextBatch(),
     shrink: (isThorough) => file.shrink(isThorough),
+    overwriteDeleted: () => file.overwriteDeleted(COUNT_REWRITE),
     incarnation: async () => JSON.stringify(await file.query(INCARNATION)),
     listen: async () => undefined,
     wake: () => undefined,

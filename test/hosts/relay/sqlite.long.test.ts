@@ -1,12 +1,22 @@
 /** The relay's SQLite file: locks, disk space and unusable folders. */
-import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import Sqlite from "libsql";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { SqliteFile } from "../../../hosts/database/sqlite-file.ts";
 import { credentialsIn } from "../../../hosts/relay/credentials.ts";
-import { newMessage } from "../../../hosts/relay/store/messages.ts";
+import { recordPurge } from "../../../hosts/relay/store/accounts.ts";
+import { isErasureDue } from "../../../hosts/relay/store/erasure.ts";
+import { expireSome, newMessage, purge } from "../../../hosts/relay/store/messages.ts";
 import { openDatabase } from "../../../hosts/relay/store/open.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
@@ -32,7 +42,7 @@ async function manage(folder: string, time = clock) {
       ),
       now,
     );
-  return { ...credentialsIn(database, time), store, close: database.close };
+  return { ...credentialsIn(database, time), store, database, close: database.close };
 }
 
 describe("a lock that outlasts the deadline", () => {
@@ -94,6 +104,122 @@ describe("the file shrinks", () => {
     time.advance(50);
     await eventually(() => (time.advance(10), sizeOf(folder))).toBeLessThan(2e6);
     expect(errors).toEqual([]);
+  });
+});
+
+describe("a purge leaves no bytes", () => {
+  const [ADA, BEN] = ["<ada's text>", "<ben's text>"];
+
+  /** Another process reads them, since closing a file would drop this one's locks. */
+  const filesWith = (folder: string, text: string): string =>
+    spawnSync("grep", ["-rlF", text, folder], { encoding: "utf8" }).stdout;
+
+  /** Two accounts share pages. Expiry has deleted a third of the messages, and moved others. */
+  async function mixed() {
+    const time = virtualClock();
+    const relay = await relayWith({ time });
+    const admin = await manage(relay.folder);
+    await relay.issue("ada");
+    const ben = await relay.issue("ben");
+    for (let round = 0; round < 6; round += 1) {
+      const of = (account: string, text: string, at: number) => {
+        const body = text.repeat(1 + ((at * 97) % 700)) + `${round} ${at}`;
+        return newMessage(account, "c", bytesOf(body), at % 3 === 0 ? "retention" : "permanent");
+      };
+      const messages = Array.from({ length: 60 }, (_, at) =>
+        at % 2 === 0 ? of("ada", ADA, at) : of("ben", BEN, at),
+      );
+      await admin.database.append(messages, 0);
+      await expireSome(admin.database, 1);
+    }
+    const [, before] = await admin.list();
+    const expectErased = async (): Promise<void> => {
+      expect(filesWith(relay.folder, ADA)).toBe("");
+      expect(filesWith(relay.folder, BEN)).toContain("relay.db");
+      expect((await admin.list())[1]).toEqual(before);
+    };
+    return { ...relay, admin, ben, time, expectErased };
+  }
+
+  it("in a running relay's files", async () => {
+    const { credentials, expectErased } = await mixed();
+    await credentials.revoke("ada", { purge: true });
+    await expectErased();
+  });
+
+  it("if a command runs it, and the relay does not take that for a restore", async () => {
+    const { folder, admin, ben } = await mixed();
+    const incarnation = await admin.database.incarnation();
+    const purged = await aura(folder, ["relay", "revoke", "ada", "--purge", "--folder", folder]);
+    expect(purged).toMatchObject({ code: 0 });
+    await clientOf(ben).append("other", bytesOf("new"));
+    expect((await readAll(clientOf(ben), "other")).texts).toEqual(["new"]);
+    expect([filesWith(folder, ADA), await admin.database.incarnation()]).toEqual(["", incarnation]);
+  });
+
+  it("of messages that had all expired", async () => {
+    const { folder, admin } = await mixed();
+    await admin.database.query("DELETE FROM aura_messages WHERE account = 'ada'");
+    await admin.database.shrink(true);
+    expect(filesWith(folder, ADA)).not.toBe("");
+    await admin.revoke("ada", { purge: true });
+    expect(filesWith(folder, ADA)).toBe("");
+  });
+
+  it.each(["only recorded", "only deleted, as by 0.5"])(
+    "after the next start, if it was %s",
+    async (stage) => {
+      const { folder, admin, close, time, expectErased } = await mixed();
+      await close();
+      await admin.revoke("ada");
+      await recordPurge(admin.database, "ada", 9e14);
+      if (stage !== "only recorded") await purge(admin.database, "ada", 9e14);
+      // Another account's purge must not count for one that has yet to delete.
+      else await admin.revoke("default", { purge: true });
+      expect(filesWith(folder, ADA)).not.toBe("");
+      const { errors } = await relayWith({ folder, time });
+      time.advance(2);
+      await expect.poll(() => isErasureDue(admin.database), { timeout: 20_000 }).toBe(false);
+      await expect.poll(() => filesWith(folder, ADA), { timeout: 20_000 }).toBe("");
+      await expectErased();
+      expect(errors).toEqual([]);
+    },
+  );
+
+  it("or fails while another program reads, and can be repeated", async () => {
+    const { folder, admin, expectErased } = await mixed();
+    const reader = new Sqlite(join(folder, "relay.db"));
+    reader.exec("BEGIN; SELECT count(*) FROM aura_accounts");
+    await expect(admin.revoke("ada", { purge: true })).rejects.toThrow(
+      /ada is revoked, but .* another program keeps reading it/,
+    );
+    reader.exec("COMMIT");
+    await admin.revoke("ada", { purge: true });
+    await expectErased();
+  });
+
+  testWith("mount as root")("or fails without the space to rewrite the file", async () => {
+    const { folder } = smallDisk(16);
+    const { issue } = await relayWith({ folder });
+    const admin = await manage(folder);
+    await Promise.all([issue("ada"), issue("big")]);
+    await admin.store("ada", 1, 100);
+    for (let count = 0; count < 8; count += 1) await admin.store("big", 1, 1e6);
+    await expect(admin.revoke("ada", { purge: true })).rejects.toThrow(
+      /no space to rewrite it.*Free \d+ MB/,
+    );
+    expect((await admin.list())[0]).toMatchObject({ revoked: true, usedBytes: 0 });
+  });
+
+  it("of the default account in the Automerge files of 0.1", async () => {
+    const { folder, credentials, issue } = await relayWith();
+    const documents = join(folder, "documents");
+    mkdirSync(join(documents, "ab/cd/snapshot"), { recursive: true });
+    await issue("ada");
+    await credentials.revoke("ada", { purge: true });
+    expect(existsSync(documents)).toBe(true);
+    await credentials.revoke("default", { purge: true });
+    expect(existsSync(documents)).toBe(false);
   });
 });
 
