@@ -1,13 +1,5 @@
 /** What the installed package loads of Automerge, and an application's own copy of it. Reads dist/. */
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { build } from "esbuild";
@@ -154,38 +146,35 @@ it("syncs encrypted documents with another version, and loads no Automerge besid
 });
 
 it.each([
-  { name: "@automerge/automerge-repo", emitter: "shared", asked: 1 },
-  { name: OWN, emitter: "shared", asked: 1 },
-  { name: OWN, emitter: "separate", asked: 5 },
-])(
-  "asks $name about $asked of 5 documents after one edit, with a $emitter eventemitter3",
-  ({ name, emitter, asked }) => {
-    const app = mkdtempSync(join(project, "app-"));
-    const copy = (from: string, to = from): void =>
-      cpSync(join(root, "node_modules", from), join(app, "node_modules", to), { recursive: true });
-    copy(name, "repo");
-    for (const other of readdirSync(join(root, "node_modules")))
-      if (other === "eventemitter3" && emitter === "separate") copy(other);
-      else symlinkSync(join(root, "node_modules", other), join(app, "node_modules", other));
-    const program = `
-      import { Home, createAccount } from "aura-choreography";
-      import { documents } from "aura-choreography/automerge";
-      import { Repo } from "repo";
-      await createAccount({ folder: "laptop" }, "laptop");
-      const network = documents(await Home.open({ folder: "laptop", onError() {} }));
-      const repo = new Repo({ network: [network] });
-      const [handle] = Array.from({ length: 5 }, () => repo.create({ count: 0 }));
-      await network.save();
-      const asked = new Set();
-      network.on("message", ({ documentId }) => asked.add(documentId));
-      handle.change((doc) => void (doc.count += 1));
-      await network.save();
-      console.log(asked.size);
-      process.exit();`;
-    writeFileSync(join(app, "program.js"), program);
-    expect(run(app, "program.js").stdout.trim()).toBe(String(asked));
-  },
-);
+  { name: "@automerge/automerge-repo", isTracked: true, printed: "1 saved 2" },
+  { name: OWN, isTracked: true, printed: "1 saved 2" },
+  { name: OWN, isTracked: false, printed: "5 InvalidState 1" },
+])("saves one edit, and an evicted one, of $name (tracked: $isTracked)", (test) => {
+  const { printed } = watched(`
+    import { Home, createAccount } from "aura-choreography";
+    import { documents } from "aura-choreography/automerge";
+    import { Repo } from "${test.name}";
+    const options = { folder: ${JSON.stringify(mkdtempSync(join(project, "app-")))}, onError() {} };
+    await createAccount(options, "laptop");
+    const home = await Home.open(options);
+    const network = documents(home);
+    const repo = new Repo({ network: [network] });
+    if (${test.isTracked}) network.track(repo);
+    const [handle] = Array.from({ length: 5 }, () => repo.create({ count: 0 }));
+    await network.save();
+    const asked = new Set();
+    network.on("message", ({ documentId }) => asked.add(documentId));
+    handle.change((doc) => void (doc.count += 1));
+    await network.save();
+    const { size } = asked;
+    handle.change((doc) => void (doc.count += 1));
+    await repo.removeFromCache(handle.documentId);
+    const outcome = await network.save().then(() => "saved", ({ code }) => code);
+    const found = await new Repo({ network: [documents(home)] }).find(handle.url);
+    console.log(size, outcome, found.doc().count);
+    process.exit();`);
+  expect(printed).toEqual([test.printed]);
+});
 
 it("has types that fit the handles and Repos of either version", () => {
   const program = `
@@ -203,6 +192,7 @@ it("has types that fit the handles and Repos of either version", () => {
     declare const home: Home;
     declare const storage: own.StorageAdapterInterface;
     const config = { network: [documents(home)], storage: encryptedStorage(home, storage) };
+    for (const repo of [new present.Repo(config), new own.Repo(config)]) documents(home).track(repo);
     const [url] = documents(home).status().urls;
     void [new present.Repo(config).find(url), new own.Repo(config).find(url)];`;
   writeFileSync(join(project, "types.ts"), program);

@@ -12,7 +12,7 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { TOMBSTONE } from "../../device/documents/part.ts";
 import type { DocumentSync, Editors } from "../../device/documents/sync.ts";
 import type { DeviceContext } from "../../device/context/device-context.ts";
-import type { EditTracker } from "./edit-tracker.ts";
+import type { Handover } from "./handover.ts";
 import { Presence } from "./presence.ts";
 import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
 import type { RepoPeer } from "./repo-peer.ts";
@@ -53,8 +53,8 @@ export class AccountDocuments implements Editors {
    * Connects a `Repo` through `port`, and schedules a step of the sync loop. If sync has already
    * closed, the port is closed at once.
    */
-  attach(port: RepoPort, edits: EditTracker): RepoPeer {
-    const peer = this.repos.attach(port, edits);
+  attach(port: RepoPort, handover: Handover): RepoPeer {
+    const peer = this.repos.attach(port, handover);
     if (this.sync.isClosed) this.repos.close();
     this.sync.alarm.set();
     return peer;
@@ -86,30 +86,39 @@ export class AccountDocuments implements Editors {
     this.sync.stepNow();
   }
 
-  /** Resolves once every change that the `Repo`s have made so far is on this device's disk. */
-  async save(): Promise<void> {
+  /**
+   * Resolves once every change that the `Repo`s have made so far is on this device's disk. If a
+   * `Repo` withholds one, it saves the others and rejects.
+   * @param own the calling adapter's latest connection
+   */
+  async save(own: RepoPeer | undefined): Promise<void> {
     const { open, repos, sync } = this;
     open.requireOpen();
-    await repos.collect(open.closing);
+    const withheld = await repos.collectAll(own, open.closing);
     open.requireOpen();
     await sync.persist();
+    if (withheld !== undefined) throw withheld;
   }
 
   /**
    * Resolves once the relay has every change that the `Repo`s have made so far. Rejects if an error
    * prevents the upload, or on cancellation.
    */
-  async flush(signal: AbortSignal | undefined): Promise<void> {
+  async flush(own: RepoPeer | undefined, signal: AbortSignal | undefined): Promise<void> {
     const { open, sync } = this;
     open.requireOpen();
     const closedOrCancelled = anySignal(
       signal === undefined ? [open.closing] : [open.closing, signal],
     );
-    await this.repos.collect(closedOrCancelled);
+    const withheld = await this.repos.collectAll(own, closedOrCancelled);
     // If the wait was cancelled before a `Repo` connected, its changes were not collected, and the
     // flush must not succeed.
     const wereAllReposConnected = this.repos.areConnected;
     const relayRefusal = sync.stepNow();
+    if (withheld !== undefined) {
+      open.requireOpen();
+      throw withheld;
+    }
     const failure = (): ProtocolError | undefined => sync.lastingError ?? relayRefusal();
     const isSent = sync.sentCheck();
     const canStopWaiting = (): boolean => isSent() || failure() !== undefined || this.sync.isClosed;

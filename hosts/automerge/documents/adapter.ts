@@ -13,8 +13,10 @@ import type { Home } from "../../device/home/home.ts";
 import { AccountDocuments } from "./account-documents.ts";
 import { documentId } from "../../device/documents/part.ts";
 import { EditTracker } from "./edit-tracker.ts";
+import type { TrackedRepo } from "./edit-tracker.ts";
 import { exportDocuments, importDocuments } from "./export.ts";
 import type { ImportedDocuments } from "./export.ts";
+import { Handover } from "./handover.ts";
 import { ephemeralMessage } from "./presence.ts";
 import type { RepoPort } from "./paced-port.ts";
 import type { RepoPeer } from "./repo-peer.ts";
@@ -24,22 +26,30 @@ import { decodeSync } from "./sync-message.ts";
 
 /** The result of {@link documents}: a network adapter for one `Repo`. @tier everyday */
 export interface DocumentsAdapter extends NetworkAdapterInterface {
+  /**
+   * Lets the adapter see the edits of its `Repo`, also to documents that the `Repo` then evicts. Call it right after
+   * `new Repo`. Otherwise `save` and `flush` ask about every open document, and reject if they cannot tell.
+   *
+   * @throws ProtocolError `InvalidInput` if it is not the `Repo` that has this adapter
+   */
+  readonly track: (repo: TrackedRepo) => void;
   /** Returns the same object until something changes, as `useSyncExternalStore` needs. */
   readonly status: () => DocumentsStatus;
   /** Calls the listener after `status()` has changed. Returns a function that unsubscribes. */
   readonly subscribe: (listener: () => void) => () => void;
   /**
    * Resolves once every change made so far is on this device's disk, also offline. The changes then survive a power cut
-   * or a closed tab, and are sent when the device is next open and online. A new document counts once the
-   * `sharePolicy` has allowed it.
+   * or a closed tab, and are sent when the device is next open and online. It skips the documents that
+   * the `sharePolicy` keeps out of the account.
    *
-   * @throws ProtocolError `Storage` on a full disk, `InvalidState` if the device closes first
+   * @throws ProtocolError `Storage` on a full disk, `Timeout` if a `Repo` takes over three seconds to hand over a change,
+   * `InvalidState` if it denies access or is disconnected, or if the device closes first
    */
   readonly save: () => Promise<void>;
   /**
    * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
    *
-   * @throws ProtocolError if there is an `error` of `status()` that prevents this, such as `Storage` over the quota
+   * @throws ProtocolError as `save` does, and if there is an `error` of `status()` that prevents this, such as `Storage` over the quota
    */
   readonly flush: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<void>;
   /**
@@ -73,7 +83,7 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
 
 /**
  * Syncs the documents of an automerge-repo `Repo` with the account's other devices, end-to-end encrypted, also when
- * they are never online together. Pass the result in the `Repo`'s `network`.
+ * they are never online together. Pass the result in the `Repo`'s `network`, and that `Repo` to its `track`.
  *
  * @throws ProtocolError `InvalidState` if the device is closed, `Storage` if its copy of the documents cannot be read
  * @tier everyday
@@ -106,8 +116,10 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   /** The peer id under which the `Repo` knows this adapter. */
   readonly #ownPeerId: PeerId;
   #repoPeerId: PeerId | undefined;
+  /** The latest connection to the `Repo`, which may have closed. */
   #peer: RepoPeer | undefined;
-  readonly #edits = new EditTracker(() => this.#peer && this.#account.repos.pollSoon(this.#peer));
+  #tracked: TrackedRepo | undefined;
+  readonly #handover: Handover;
   /**
    * True if `disconnect` came before `connect`. A `Repo` connects its adapters a moment after it is
    * made, even if it has been shut down by then.
@@ -124,6 +136,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     super();
     const { ledger, device } = account.open;
     this.#account = account;
+    this.#handover = new Handover(account.open);
     account.repos.connecting.add(this.#isConnecting);
     this.#ownPeerId = branded(`aura-${ledger.account.slice(0, 8)}-${device.id}`);
   }
@@ -139,9 +152,29 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   readonly subscribe = (listener: () => void): (() => void) =>
     this.#account.changes.watch(() => this.#account.open.reporting(listener));
 
-  readonly save = (): Promise<void> => this.#account.save();
+  readonly track = (repo: TrackedRepo): void => {
+    const { open, repos, sync } = this.#account;
+    if (!usesAdapter(repo, this) || (this.#tracked ?? repo) !== repo)
+      throw open.error(
+        "InvalidInput",
+        "track takes the Repo that has this adapter",
+        "Write `const repo = new Repo({ network: [network] })`, and then `network.track(repo)`",
+      );
+    this.#tracked = repo;
+    const onEdit = (): void => this.#peer && repos.pollSoon(this.#peer);
+    this.#handover.edits ??= new EditTracker(repo, this.#ownPeerId, sync.library, onEdit);
+    this.#handover.edits.watchAll();
+  };
 
-  readonly flush: DocumentsAdapter["flush"] = ({ signal } = {}) => this.#account.flush(signal);
+  readonly save = async (): Promise<void> => {
+    await this.#transitions;
+    return this.#account.save(this.#peer);
+  };
+
+  readonly flush: DocumentsAdapter["flush"] = async ({ signal } = {}) => {
+    await this.#transitions;
+    return this.#account.flush(this.#peer, signal);
+  };
 
   readonly remove = (url: AutomergeUrl): void => {
     const id = /^automerge:([^#]*)/.exec(url)?.[1];
@@ -198,7 +231,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     if (this.#repoPeerId === undefined) return;
     const leave = async (): Promise<void> => {
       const peer = this.#peer;
-      if (peer !== undefined) await this.#account.repos.detach(peer);
+      if (peer?.isClosed === false) await this.#account.repos.detach(peer);
     };
     this.#transitions = this.#transitions.then(leave).catch(this.#account.open.options.onError);
   }
@@ -206,15 +239,15 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   send(message: Message): void {
     const peer = this.#peer;
     const { type, documentId: id, data } = message;
-    if (peer === undefined || !fits(documentId, id)) return;
-    if (type === "doc-unavailable") return peer.stopAwaiting(id);
+    if (peer?.isClosed !== false || !fits(documentId, id)) return;
+    if (type === "doc-unavailable") return this.#handover.noteRefusal(id);
     if (data === undefined) return;
     if (type === "ephemeral") {
       const fields = ephemeralMessage(message);
       return fields && this.#account.broadcast(peer, id, fields);
     }
     if (type !== "sync" && type !== "request") return;
-    this.#edits.watch(id);
+    this.#handover.edits?.watch(id);
     const decoded = decodeSync(data);
     if (decoded !== undefined) return this.#account.receive(peer, id, decoded);
     if (!this.#isUnreadableReported)
@@ -230,7 +263,8 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
    * documents.
    */
   #join(repo: PeerId): void {
-    if (this.#peer !== undefined) return;
+    if (this.#peer?.isClosed === false) return;
+    const isReconnection = this.#peer !== undefined;
     const peerId = this.#ownPeerId;
     const send = (id: string, fields: Pick<Message, "type" | "data">): void => {
       const route = { senderId: peerId, targetId: repo, documentId: branded(id) };
@@ -240,21 +274,23 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
       sync: (id, data) => send(id, { type: "sync", data }),
       unavailable: (id) => send(id, { type: "doc-unavailable" }),
       broadcast: (id, message) => send(id, { ...message, type: "ephemeral" }),
-      close: () => {
-        this.#peer = undefined;
-        this.#edits.disconnect();
-        this.emit("peer-disconnected", { peerId });
-      },
+      close: () => void this.emit("peer-disconnected", { peerId }),
     };
-    this.#edits.connect();
     this.emit("peer-candidate", { peerId, peerMetadata: { isEphemeral: true } });
-    this.#peer = this.#account.attach(port, this.#edits);
+    this.#peer = this.#account.attach(port, this.#handover);
+    // The edits of documents that were evicted while the `Repo` was disconnected.
+    if (isReconnection) this.#handover.poll(this.#peer);
   }
 
   #reportMisuse(what: string, todo: string): void {
     const { open } = this.#account;
     open.options.onError(open.error("InvalidInput", `documents are not syncing: ${what}`, todo));
   }
+}
+
+/** Returns true if the value is a `Repo` with this adapter. It does not trust the value's type. */
+function usesAdapter(repo: Partial<TrackedRepo> | undefined, adapter: object): boolean {
+  return repo?.networkSubsystem?.adapters.includes(adapter) === true;
 }
 
 /** Casts a string to automerge-repo's branded id types, which are plain strings at run time. */

@@ -1,75 +1,173 @@
 /**
- * Tracks which documents have changed in one `Repo`. Its sync messages do not show that: each edit
- * restarts a document's send timer, so a `Repo` sends nothing of one that changes on every turn of
- * the event loop. Nor does it send a change without a visible effect, such as a merge that loses.
+ * Tracks the edits of one `Repo` that the library (the device's own copy of the documents) lacks,
+ * through the events of its handles. Its sync messages do not show them: each edit restarts a
+ * document's send timer, a change without a visible effect starts none, and an evicted document is
+ * never sent.
  */
-import type { DocHandle } from "@automerge/automerge-repo/slim";
+import type { DocHandle, DocumentId, PeerId } from "@automerge/automerge-repo/slim";
 import { toHex } from "../../../runtime/crypto/hash.ts";
-import { searchForRepo } from "./sending-repo.ts";
-import type { RepoHandles } from "./sending-repo.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import type { DocumentLibrary } from "../../device/documents/library.ts";
 import { base58check } from "../../wire/base58check.ts";
 
-export class EditTracker {
-  readonly #onEdit: () => void;
-  readonly #watched = new WeakSet<DocHandle<unknown>>();
-  /** The latest heads of each changed document, in base58. A `Repo` may evict the document itself. */
-  readonly #edited = new Map<string, readonly string[]>();
-  #repo: RepoHandles | undefined;
-  #endSearch: (() => RepoHandles | undefined) | undefined;
+/** The members of a `DocHandle` that are used, which all versions of automerge-repo 2 have. */
+interface Handle extends Pick<
+  DocHandle<unknown>,
+  "documentId" | "heads" | "isReady" | "isUnloaded" | "reload"
+> {
+  doc(): object;
+  update(change: () => object): void;
+  merge(other: Pick<Handle, "isReady" | "doc">): void;
+  on(event: "heads-changed" | "delete", listener: () => void): unknown;
+}
 
-  constructor(onEdit: () => void) {
-    this.#onEdit = onEdit;
-  }
+/** A `Repo` of any version of automerge-repo 2. */
+export interface TrackedRepo {
+  readonly handles: Readonly<Partial<Record<string, Handle>>>;
+  readonly networkSubsystem: { readonly adapters: readonly object[] };
+  readonly synchronizer: {
+    on(event: "open-doc", listener: (opened: { readonly documentId: string }) => void): unknown;
+  };
+  sharePolicy(peerId: PeerId, documentId: DocumentId): Promise<boolean>;
+  find(id: DocumentId, options: { allowableStates: string[] }): Promise<Handle>;
+}
 
-  /** Call it before the `Repo` learns of the adapter's peer. */
-  connect(): void {
-    if (this.#repo === undefined) this.#endSearch ??= searchForRepo();
-  }
-
-  disconnect(): void {
-    this.#endSearch?.();
-    this.#endSearch = undefined;
-  }
-
+/** A handle's changes since the library last had all of them. */
+export interface Edit {
+  handle: Handle;
+  /** The latest contents, which the handle drops if it is evicted. */
+  doc: object;
+  heads: readonly string[];
   /**
-   * Tracks a document from now on. Call it within the adapter's `send`, for each sync message: the
-   * message covers the earlier changes, and a reloaded document has a new handle.
+   * `unknown` until the `sharePolicy` has answered, and `refused` once the `Repo` has denied access.
+   * `settled` if the library has the changes, or they are not meant for the account.
    */
+  state: "unknown" | "shared" | "refused" | "settled";
+}
+
+export class EditTracker {
+  /** Notified when the state of an edit changes. */
+  readonly changes: Notifier = new Notifier();
+  readonly #repo: TrackedRepo;
+  readonly #peerId: PeerId;
+  readonly #library: DocumentLibrary;
+  readonly #onEdit: () => void;
+  readonly #watched = new WeakSet<Handle>();
+  /** The unsettled edits, by document id. A document that was evicted and reloaded can have several. */
+  readonly #edits = new Map<string, Set<Edit>>();
+
+  /** @param peerId the id under which the `Repo` knows the adapter */
+  constructor(repo: TrackedRepo, peerId: PeerId, library: DocumentLibrary, onEdit: () => void) {
+    this.#repo = repo;
+    this.#peerId = peerId;
+    this.#library = library;
+    this.#onEdit = onEdit;
+    // This precedes a document's first sync message, by which time it may have been evicted.
+    repo.synchronizer.on("open-doc", ({ documentId }) => this.watch(documentId));
+  }
+
+  /** Tracks a document's current handle from now on. A `Repo` has no event for a new one. */
   watch(id: string): void {
-    this.#repo ??= this.#endSearch?.();
-    this.#endSearch = undefined;
-    const handles: Partial<Record<string, DocHandle<unknown>>> = this.#repo?.handles ?? {};
-    const handle = handles[id];
+    const handle = this.#repo.handles[id];
     if (handle === undefined || this.#watched.has(handle)) return;
     this.#watched.add(handle);
-    const note = (): void => {
-      if (!handle.isReady()) return;
-      this.#edited.set(id, handle.heads());
-      this.#onEdit();
-    };
+    const note = (): void => this.#note(handle);
     // A handle that gets its first contents becomes ready only after this event.
     handle.on("heads-changed", () =>
       handle.isReady() ? note() : void Promise.resolve().then(note),
     );
-    handle.on("delete", () => this.#edited.delete(id));
+    // Deleting the document is the way to give up an edit that the `Repo` will not hand over.
+    handle.on("delete", () => {
+      for (const edit of this.#of(id)) if (edit.state === "refused") this.#settle(edit);
+    });
+    note();
+  }
+
+  watchAll(): void {
+    for (const id of Object.keys(this.#repo.handles)) this.watch(id);
+  }
+
+  /** Returns the unsettled edits, including those of documents that the `Repo` has yet to announce. */
+  unsettled(): readonly Edit[] {
+    this.watchAll();
+    for (const id of this.#edits.keys()) this.review(id);
+    return [...this.#edits.keys()].flatMap((id) => this.#of(id));
+  }
+
+  /** Settles the document's edits that the library has by now. */
+  review(id: string): void {
+    for (const edit of this.#of(id)) if (this.#isStored(id, edit.heads)) this.#settle(edit);
+  }
+
+  noteRefusal(id: string): void {
+    for (const edit of this.#of(id)) edit.state = "refused";
+    this.changes.notify();
   }
 
   /**
-   * Returns the ids of the documents with changes that the caller lacks, and forgets the others. One
-   * that the `Repo` refuses to share stays listed, since its `shareConfig` may allow it later.
-   * Returns `undefined` if the `Repo` was not found, so that any document may have changed.
-   * @param has receives a document's heads in hex
+   * Finds out if an edit is meant for the account. That must come before any message about its
+   * document, which the `Repo` would answer whatever its `sharePolicy` says.
+   * @param isOffered true if the `Repo` has sent a message about the document
    */
-  missing(has: (id: string, heads: readonly string[]) => boolean): readonly string[] | undefined {
-    if (this.#repo === undefined) return undefined;
-    for (const [id, heads] of this.#edited)
-      if (
-        has(
-          id,
-          heads.map((head) => toHex(base58check.decode(head))),
-        )
-      )
-        this.#edited.delete(id);
-    return [...this.#edited.keys()];
+  async isShared(edit: Edit, isOffered: boolean): Promise<boolean> {
+    const id = edit.handle.documentId;
+    const isAllowed =
+      isOffered || edit.state !== "unknown" || (await this.#repo.sharePolicy(this.#peerId, id));
+    if (!isAllowed) this.#settle(edit);
+    else if (edit.state !== "settled") edit.state = "shared";
+    this.changes.notify();
+    return edit.state === "shared";
+  }
+
+  /** Puts an edit back into the `Repo` if that has evicted, unloaded or deleted its document. */
+  async restore(edit: Edit): Promise<void> {
+    if (edit.handle.isReady()) return;
+    const id = edit.handle.documentId;
+    const cached = this.#repo.handles[id];
+    const allowableStates = ["ready", "requesting", "unavailable"];
+    const handle =
+      cached?.isUnloaded() === true ? cached : await this.#repo.find(id, { allowableStates });
+    const { doc } = edit;
+    // Only the application's copy of Automerge can merge, and `merge` is the way to reach it.
+    if (handle.isReady()) handle.merge({ isReady: () => true, doc: () => doc });
+    else {
+      handle.reload();
+      handle.update(() => doc);
+    }
+    if (!handle.isReady()) return;
+    edit.handle = handle;
+    this.watch(id);
+    this.#note(handle);
+  }
+
+  #note(handle: Handle): void {
+    if (!handle.isReady()) return;
+    const id = handle.documentId;
+    const heads = handle.heads().map((head) => toHex(base58check.decode(head)));
+    const latest = { handle, heads, doc: handle.doc() };
+    const own = this.#of(id).filter((edit) => edit.handle === handle);
+    for (const edit of own) Object.assign(edit, latest);
+    if (this.#isStored(id, heads)) return this.review(id);
+    if (own.length === 0)
+      getOrMake(this.#edits, id, () => new Set()).add({ ...latest, state: "unknown" });
+    this.#onEdit();
+  }
+
+  #of(id: string): readonly Edit[] {
+    return [...(this.#edits.get(id) ?? [])];
+  }
+
+  #isStored(id: string, heads: readonly string[]): boolean {
+    const history = this.#library.documents.get(id);
+    return heads.length === 0 || history?.isRemoved === true || history?.knows(heads) === true;
+  }
+
+  #settle(edit: Edit): void {
+    const id = edit.handle.documentId;
+    edit.state = "settled";
+    this.#edits.get(id)?.delete(edit);
+    if (this.#edits.get(id)?.size === 0) this.#edits.delete(id);
+    this.changes.notify();
   }
 }

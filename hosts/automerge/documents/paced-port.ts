@@ -67,6 +67,14 @@ export class PacedPort implements RepoPort {
     this.#port.close();
   }
 
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  isDelayed(id: string): boolean {
+    return this.#waiting.has(id);
+  }
+
   /** Resolves once every delayed message has been sent, and the `Repo` has had a tick to answer. */
   async drained(): Promise<void> {
     await waitUntil(() => !this.#isBehind, { watch: this.#ticks.watch });

@@ -8,17 +8,15 @@
  */
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import { Notifier } from "../../../runtime/time/notifier.ts";
-import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { WaitOptions } from "../../../runtime/time/wait-until.ts";
 import type { PartHistory } from "../../device/documents/history.ts";
 import type { DocumentLibrary } from "../../device/documents/library.ts";
 import { includesAll, partsUpTo } from "../../device/documents/part.ts";
 import type { Part } from "../../device/documents/part.ts";
-import type { EditTracker } from "./edit-tracker.ts";
+import type { Handover } from "./handover.ts";
 import type { PacedPort } from "./paced-port.ts";
 import {
   countChanges,
+  encodeProbe,
   encodeSnapshotRequest,
   encodeSync,
   isSavedDocument,
@@ -62,21 +60,24 @@ const STOP_ANSWERING_AT = 9;
 
 export class RepoPeer {
   readonly port: PacedPort;
+  readonly handover: Handover;
+  isClosed = false;
   readonly #library: DocumentLibrary;
-  readonly #edits: EditTracker;
   readonly #sessions = new Map<string, SyncState>();
   /**
    * The epoch at which the `Repo` requested each document that it does not have, by document id.
    */
   readonly #requests = new Map<string, number>();
-  /** The ids of the documents in which the `Repo` has changes that it has been asked for. */
-  readonly #awaited = new Set<string>();
-  readonly #answers = new Notifier();
 
-  constructor(library: DocumentLibrary, port: PacedPort, edits: EditTracker) {
+  constructor(library: DocumentLibrary, port: PacedPort, handover: Handover) {
     this.#library = library;
     this.port = port;
-    this.#edits = edits;
+    this.handover = handover;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.port.close();
   }
 
   /** Returns true if the `Repo` has the document open, or has requested it. */
@@ -97,14 +98,13 @@ export class RepoPeer {
     const state = this.#syncState(id);
     if (message.heads.length === 0) {
       if (!this.#requests.has(id)) this.#requests.set(id, epoch);
+      this.#noteMessage(id, state, message);
       return;
     }
     this.#requests.delete(id);
     this.#store(id, state, message);
     const history = this.#library.documents.get(id);
-    if (history?.isRemoved === true || history?.knows(message.heads) === true)
-      this.stopAwaiting(id);
-    else this.#awaited.add(id);
+    this.#noteMessage(id, state, message);
     if (history?.isRemoved === true) return;
     if (history?.knows(message.heads) === true) {
       state.heads = message.heads;
@@ -160,42 +160,22 @@ export class RepoPeer {
     this.#send(id, state, changes);
   }
 
-  /** Makes the `Repo` send its latest changes now, instead of after its usual delay. */
-  poll(): void {
-    const edited = this.#edits.missing((id, heads) => {
-      const history = this.#library.documents.get(id);
-      return history?.isRemoved === true || history?.knows(heads) === true;
-    });
-    if (edited === undefined) return this.#pollAll();
-    for (const id of edited) {
-      this.#awaited.add(id);
-      this.#send(id, this.#syncState(id));
-    }
+  requestChanges(id: string): void {
+    // A delayed message asks for them too, and a second one would end its delay.
+    if (!this.isClosed && !this.port.isDelayed(id)) this.#send(id, this.#syncState(id));
   }
 
-  /** Ends the wait for a document's changes, which the `Repo` has sent or does not share. */
-  stopAwaiting(id: string): void {
-    if (this.#awaited.delete(id)) this.#answers.notify();
+  probe(id: string): void {
+    if (this.#library.documents.get(id)?.isRemoved === true) this.handover.forget(id);
+    else this.port.sync(id, encodeProbe());
   }
 
-  /**
-   * Resolves once the `Repo` has sent or refused the changes that it has been asked for so far. Its
-   * `shareConfig` or its storage may never answer, so the deadline gives up on them.
-   */
-  async answered(deadline: WaitOptions["deadline"]): Promise<void> {
-    let ids = [...this.#awaited];
-    const isAnswered = (): boolean =>
-      (ids = ids.filter((id) => this.#awaited.has(id))).length === 0;
-    await waitUntil(isAnswered, { watch: this.#answers.watch, deadline });
-    for (const id of ids) this.#awaited.delete(id);
-  }
-
-  /** Asks about every open document. The `Repo` answers only for those that have changed. */
-  #pollAll(): void {
-    for (const [id, state] of this.#sessions) {
-      const isOpen = !this.#requests.has(id) && state.heads.length > 0;
-      if (isOpen && this.#library.documents.get(id)?.isRemoved === false) this.#send(id, state);
-    }
+  #noteMessage(id: string, state: SyncState, message: SyncMessage): void {
+    const history = this.#library.documents.get(id);
+    if (history?.isRemoved === true) return this.handover.forget(id);
+    const isReloaded = this.handover.receive(id, message, history?.knows(message.heads) === true);
+    // The `Repo` has forgotten which heads this peer has claimed.
+    if (isReloaded) state.claimed = undefined;
   }
 
   /**

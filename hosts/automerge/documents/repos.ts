@@ -4,12 +4,14 @@
  * stores a document as *parts*, which are chunks of Automerge changes. A `repo.find` may be kept
  * waiting while the relay can still deliver the document or a newer state of it.
  */
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { WaitOptions } from "../../../runtime/time/wait-until.ts";
 import type { DeviceContext } from "../../device/context/device-context.ts";
 import type { DocumentLibrary } from "../../device/documents/library.ts";
 import type { DocumentLog } from "../../device/documents/log.ts";
-import type { EditTracker } from "./edit-tracker.ts";
+import type { Handover } from "./handover.ts";
 import { PacedPort } from "./paced-port.ts";
 import { RepoPeer } from "./repo-peer.ts";
 import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
@@ -75,8 +77,8 @@ export class Repos {
     return this.#peers.has(peer);
   }
 
-  attach(port: RepoPort, edits: EditTracker): RepoPeer {
-    const peer = new RepoPeer(this.#library, new PacedPort(port, this.#open.clock), edits);
+  attach(port: RepoPort, handover: Handover): RepoPeer {
+    const peer = new RepoPeer(this.#library, new PacedPort(port, this.#open.clock), handover);
     this.#peers.add(peer);
     this.#arrivals.notify();
     return peer;
@@ -93,21 +95,32 @@ export class Repos {
     if (!this.#peers.has(peer) || this.#duePolls.has(peer)) return;
     const poll = (): void => {
       this.#duePolls.delete(peer);
-      peer.poll();
+      peer.handover.poll(peer);
     };
     this.#duePolls.set(peer, this.#open.clock.at(this.#epochAfterMs(POLL_AFTER_MS), poll));
   }
 
   /**
-   * Resolves when the changes that the `Repo`s have made so far are in the library, the device's
-   * own copy of its documents.
-   * @param signal ends the wait for a `Repo` that has not connected. Without one, the wait is brief.
+   * Moves the changes that the `Repo`s have made so far to the library, the device's own copy of
+   * its documents, as far as they respond. It waits briefly for a `Repo` that has not connected.
    */
-  async collect(signal?: AbortSignal): Promise<void> {
-    const epoch = signal === undefined ? this.#epochAfterMs(CONNECT_WAIT_MS) : Infinity;
-    const deadline = { time: this.#open.clock, epoch };
-    await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline, signal });
+  async collect(): Promise<void> {
+    const deadline = { time: this.#open.clock, epoch: this.#epochAfterMs(CONNECT_WAIT_MS) };
+    await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline });
     await this.#collectFrom([...this.#peers]);
+  }
+
+  /**
+   * Like `collect`, but returns an error if the library may lack a change.
+   * @param own the caller's latest connection, which counts even if it has closed
+   * @param signal ends the wait for a `Repo` that has not connected
+   */
+  async collectAll(
+    own: RepoPeer | undefined,
+    signal: AbortSignal,
+  ): Promise<ProtocolError | undefined> {
+    await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, signal });
+    return this.#collectFrom([...new Set([...(own ? [own] : []), ...this.#peers])], { own });
   }
 
   /**
@@ -165,7 +178,7 @@ export class Repos {
   #drop(peer: RepoPeer): void {
     this.#duePolls.get(peer)?.();
     this.#duePolls.delete(peer);
-    if (this.#peers.delete(peer)) peer.port.close();
+    if (this.#peers.delete(peer)) peer.close();
   }
 
   #epochsToWaitFor(id: string, isConnected: boolean): number {
@@ -179,15 +192,24 @@ export class Repos {
     return (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
   }
 
-  async #collectFrom(peers: readonly RepoPeer[]): Promise<void> {
+  /** @param caller the `save` or `flush` that gets the error, if any */
+  async #collectFrom(
+    peers: readonly RepoPeer[],
+    caller?: { readonly own: RepoPeer | undefined },
+  ): Promise<ProtocolError | undefined> {
     const { clock } = this.#open;
-    for (const peer of peers) peer.poll();
     const end = this.#epochAfterMs(POLICY_WAIT_MS);
     await new Promise<void>((resolve) => clock.at(end, resolve, "deadline"));
-    for (const peer of peers) {
-      await peer.port.drained();
-      await peer.answered({ time: clock, epoch: this.#epochAfterMs(ANSWER_WAIT_MS) });
-    }
+    const deadline = (): WaitOptions["deadline"] => ({
+      time: clock,
+      epoch: this.#epochAfterMs(ANSWER_WAIT_MS),
+    });
+    const errors = await Promise.all(
+      peers
+        .filter((peer) => peer === caller?.own || !peer.isClosed)
+        .map((peer) => peer.handover.collect(peer, deadline, caller !== undefined)),
+    );
+    return errors.find((error) => error !== undefined);
   }
 
   #epochAfterMs(ms: number): number {

@@ -11,6 +11,10 @@ export interface SyncMessage {
   readonly heads: readonly string[];
   /** Heads that the sender has, and believes the receiver to have. */
   readonly shared: readonly string[];
+  /** The hashes of the changes that the sender asks for. */
+  readonly needs: readonly string[];
+  /** True if the sender summarises its whole history, because it knows of no shared heads. */
+  readonly isFromStart: boolean;
   /** The changes or saved documents that the message carries, in Automerge's binary format. */
   readonly chunks: readonly Uint8Array[];
 }
@@ -26,6 +30,8 @@ const CAPABILITIES = Uint8Array.of(2, 1, 2);
 /** The offset of a chunk's type byte, after its magic bytes and checksum. */
 const TYPE_AT = 8;
 const DOCUMENT_TYPE = 0;
+/** The hash of no change. */
+export const PROBE: string = "00".repeat(32);
 
 /** Encodes a sync message that claims exactly these heads, and so asks for every other change. */
 export function encodeSync(heads: readonly string[], chunks: readonly Uint8Array[]): Uint8Array {
@@ -53,17 +59,27 @@ export function encodeSnapshotRequest(): Uint8Array {
   return joinBytes([encodeSync([], []), CAPABILITIES]);
 }
 
+/**
+ * Encodes a sync message that claims only the head `PROBE`. A peer answers it even if nothing has
+ * changed, to ask for that change, and keeps the heads that it believes to be shared.
+ */
+export function encodeProbe(): Uint8Array {
+  const [noNeeds, noSummaries, noChunks] = [0, 0, 0];
+  return Uint8Array.of(V1, 1, ...fromHex(PROBE), noNeeds, noSummaries, noChunks);
+}
+
 /** Decodes a sync message. Returns `undefined` if it is malformed or of an unknown version. */
 export function decodeSync(bytes: Uint8Array): SyncMessage | undefined {
   const reader = new BinaryReader(bytes);
   const [version] = reader.take(1);
   const heads = reader.hashes();
-  // Skip the hashes of the changes that the sender needs.
-  reader.hashes();
+  const needs = reader.hashes();
   const summaries = reader.list(() => ({ shared: reader.hashes(), bloomFilter: reader.sized() }));
   const chunks = reader.list(() => reader.sized());
   const isValid = (version === V1 || version === V2) && reader.remaining >= 0;
-  return isValid ? { heads, shared: summaries[0]?.shared ?? [], chunks } : undefined;
+  const shared = summaries[0]?.shared ?? [];
+  const isFromStart = shared.length === 0 && (summaries[0]?.bloomFilter.length ?? 0) > 0;
+  return isValid ? { heads, shared, needs, isFromStart, chunks } : undefined;
 }
 
 /** Counts the change chunks in concatenated Automerge chunks, ignoring saved documents. */

@@ -40,7 +40,9 @@ let handles: DocHandle<Note>[] = [];
 function connect(): Repo {
   adapter = home && documents(home);
   const storage = folder === undefined ? {} : { storage: new NodeFSStorageAdapter(folder) };
-  return new Repo({ ...storage, network: [adapter ?? new WebSocketClientAdapter(place)] });
+  const made = new Repo({ ...storage, network: [adapter ?? new WebSocketClientAdapter(place)] });
+  adapter?.track(made);
+  return made;
 }
 
 async function write(): Promise<number> {

@@ -39,6 +39,7 @@ export class Notebook {
     this.network = documents(home);
     // The `Repo` needs no storage, because the `Home` stores every document.
     this.#repo = new Repo({ network: [this.network] });
+    this.network.track(this.#repo);
     this.network.subscribe(() => this.#follow());
     this.#follow();
   }

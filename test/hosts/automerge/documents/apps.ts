@@ -21,9 +21,10 @@ import { HOUR, World } from "../../device/world/world.ts";
 
 export type Note = Record<string, unknown>;
 
-export function appOn(world: World, name: string, config: RepoConfig = {}) {
+export function appOn(world: World, name: string, config: RepoConfig = {}, isTracked = true) {
   const network = documents(world.home(name));
   const repo = new Repo({ ...config, network: [network] });
+  if (isTracked) network.track(repo);
   const find = (url: AutomergeUrl) => world.run(repo.find<Note>(url), HOUR);
   const flush = () => world.run(network.flush(), HOUR);
   return {
@@ -100,10 +101,10 @@ export class MemoryStorage implements StorageAdapterInterface {
 }
 
 /** Two devices, each with a `Repo`. */
-export async function pair(seed = 1) {
+export async function pair(seed = 1, isTracked = true) {
   const world = new World(seed);
   await world.account(["laptop", "phone"]);
-  return { world, laptop: appOn(world, "laptop"), phone: appOn(world, "phone") };
+  return { world, laptop: appOn(world, "laptop", {}, isTracked), phone: appOn(world, "phone") };
 }
 
 /** One phone with a document, which the guardian bob can recover. */

@@ -2,16 +2,14 @@
 import * as Automerge from "@automerge/automerge";
 import { generateAutomergeUrl, parseAutomergeUrl } from "@automerge/automerge-repo";
 import type { DocHandle } from "@automerge/automerge-repo";
-import { EventEmitter } from "eventemitter3";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MESSAGES_PER_TURN } from "../../../../hosts/automerge/documents/paced-port.ts";
-import * as sendingRepo from "../../../../hosts/automerge/documents/sending-repo.ts";
 import { MemoryStorage, appOn, pair, pendingOn } from "./apps.ts";
 import type { Note } from "./apps.ts";
 
 /** The laptop has this many documents open, and the `Repo`s' timers never fire. */
-async function withOpen(count: number) {
-  const { world, laptop, phone } = await pair();
+async function withOpen(count: number, isTracked = true) {
+  const { world, laptop, phone } = await pair(1, isTracked);
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
   const handle = laptop.repo.create<Note>({});
@@ -27,16 +25,12 @@ function edit(handle: DocHandle<Note>): void {
 }
 
 describe.each([
-  { count: 1, isRepoFound: true },
-  { count: 40, isRepoFound: true },
-  { count: 40, isRepoFound: false },
-])("an unsent edit among $count documents (Repo found: $isRepoFound)", ({ count, isRepoFound }) => {
+  { count: 1, isTracked: true },
+  { count: 40, isTracked: true },
+  { count: 40, isTracked: false },
+])("an unsent edit among $count documents (tracked: $isTracked)", ({ count, isTracked }) => {
   async function edited() {
-    if (!isRepoFound) {
-      const spy = vi.spyOn(sendingRepo, "searchForRepo").mockReturnValue(() => undefined);
-      onTestFinished(() => spy.mockRestore());
-    }
-    const apps = await withOpen(count);
+    const apps = await withOpen(count, isTracked);
     edit(apps.handle);
     return apps;
   }
@@ -118,11 +112,11 @@ it("flush takes an edit from the storage of a Repo that has evicted the document
   expect(await phone.read(handle.url)).toEqual({ a: 1 });
 });
 
-it("flush waits for a slow access policy, and resolves if that denies access", async () => {
+it("flush waits for a slow access policy, and rejects if that denies access", async () => {
   const { world, laptop, phone, handle, flushAndCrash } = await withOpen(1);
   laptop.repo.shareConfig.access = async () => false;
   handle.change((doc) => void (doc.a = 0));
-  await laptop.flush();
+  await expect(laptop.flush()).rejects.toThrow("denies access");
   laptop.repo.shareConfig.access = () => world.sleep(1).then(() => true);
   edit(handle);
   await flushAndCrash();
@@ -133,7 +127,7 @@ it("flush sends an edit that was made while the document's sharing was withdrawn
   const { laptop, phone, handle, flushAndCrash } = await withOpen(1);
   laptop.repo.shareConfig.access = async () => false;
   edit(handle);
-  await laptop.flush();
+  await expect(laptop.flush()).rejects.toThrow("denies access");
   laptop.repo.shareConfig.access = async () => true;
   await flushAndCrash();
   expect(await phone.read(handle.url)).toEqual({ a: 1 });
@@ -145,7 +139,9 @@ it.each(["save", "flush", "close"] as const)(
     const { world, laptop, handle } = await withOpen(1);
     laptop.repo.shareConfig.access = async () => false;
     edit(handle);
-    await world.run(call === "close" ? world.home("laptop").close() : laptop.network[call](), 2);
+    const ending = call === "close" ? world.home("laptop").close() : laptop.network[call]();
+    const [{ status }] = await world.run(Promise.allSettled([ending]), 2);
+    expect(status).toBe(call === "close" ? "fulfilled" : "rejected");
   },
 );
 
@@ -185,29 +181,6 @@ it("save and flush ask only about the documents that the Repo has edited", async
   await world.run(laptop.network.save());
   await laptop.flush();
   expect([...asked]).toEqual([handle.documentId]);
-});
-
-it("restores eventemitter3 once each Repo has sent a message or closed", async () => {
-  // Other tests' Repos may still be searched for, so this one takes its own copy of the module.
-  const emit = Reflect.get(EventEmitter.prototype, "emit");
-  const path = "../../../../hosts/automerge/documents/sending-repo.ts?copy";
-  const { searchForRepo }: typeof sendingRepo = await import(path);
-  const [endFirst, endSecond] = [searchForRepo(), searchForRepo()];
-  const repo = { handles: {} };
-  const found: unknown[] = [endFirst()];
-  Object.assign(new EventEmitter(), { repo })
-    .on("message", () => found.push(endSecond()))
-    .emit("message");
-  expect(found).toEqual([undefined, repo]);
-  expect(Reflect.get(EventEmitter.prototype, "emit")).toBe(emit);
-});
-
-it("the search for a Repo runs no getter of another emitter", async () => {
-  await pair();
-  const getter = vi.fn<() => void>();
-  Object.defineProperty(new EventEmitter(), "repo", { get: getter }).emit("message");
-  expect(getter).not.toHaveBeenCalled();
-  expect(Reflect.get(pair, "call")).toBe(Reflect.get(Function.prototype, "call"));
 });
 
 it("flush and close do not reload a large collection that the Repo has evicted", async () => {

@@ -34,7 +34,13 @@ it("is read as the library wrote it, and refused when cut short", () => {
   const property = fc.property(hashes, hashes, hashes, chunks, (heads, need, shared, changes) => {
     const have = [{ lastSync: shared, bloom: new Uint8Array() }];
     const message = Automerge.encodeSyncMessage({ heads, need, have, changes });
-    expect(decodeSync(message)).toEqual({ heads, shared, chunks: changes });
+    expect(decodeSync(message)).toEqual({
+      heads,
+      shared,
+      needs: need,
+      isFromStart: false,
+      chunks: changes,
+    });
     expect(decodeSync(message.subarray(0, 3))).toBeUndefined();
     expect(decodeSync(Uint8Array.of(0x44, ...message.subarray(1)))).toBeUndefined();
   });

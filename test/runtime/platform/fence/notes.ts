@@ -19,6 +19,7 @@ export async function openNotes(options: OpenHomeOptions) {
   const home = await Home.open(options);
   const network = documents(home);
   const repo = new Repo({ network: [network] });
+  network.track(repo);
   return {
     home,
     network,

@@ -26,6 +26,7 @@ export class App {
     [this.home, this.#machine] = [home, machine];
     this.network = documents(home);
     this.repo = new Repo({ network: [this.network] });
+    this.network.track(this.repo);
   }
 
   get isRunning(): boolean {

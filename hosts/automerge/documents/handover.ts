@@ -1,0 +1,188 @@
+/**
+ * Makes one `Repo` hand its changes to the library, the device's own copy of the documents, and
+ * finds out whether it has. It belongs to the adapter, so it outlasts a reconnection.
+ */
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { WaitOptions } from "../../../runtime/time/wait-until.ts";
+import type { DeviceContext } from "../../device/context/device-context.ts";
+import type { Edit, EditTracker } from "./edit-tracker.ts";
+import { OpenDocuments } from "./open-documents.ts";
+import type { PacedPort } from "./paced-port.ts";
+import type { SyncMessage } from "./sync-message.ts";
+
+/** The connection to the `Repo`, as a `RepoPeer` provides it. */
+interface Connection {
+  readonly isClosed: boolean;
+  readonly port: Pick<PacedPort, "drained" | "isBehind">;
+  hasOpened(id: string): boolean;
+  /** Asks for the document's changes that the library lacks. */
+  requestChanges(id: string): void;
+  /** Asks for the document's heads, even if they have not changed. */
+  probe(id: string): void;
+}
+
+type Deadline = () => WaitOptions["deadline"];
+
+const TRACK = "Call network.track(repo) after new Repo({ network: [network] })";
+
+export class Handover {
+  /** Set once the application has passed its `Repo` to `track`. */
+  edits: EditTracker | undefined;
+  readonly #open: DeviceContext;
+  readonly #documents = new OpenDocuments();
+  /** The latest reload that a `save` or `flush` has reported. */
+  #reported: OpenDocuments["reloaded"];
+
+  constructor(open: DeviceContext) {
+    this.#open = open;
+  }
+
+  /**
+   * Notes a sync message whose changes the library has taken. Returns true if the `Repo` has
+   * reloaded the document.
+   */
+  receive(id: string, message: SyncMessage, isStored: boolean): boolean {
+    this.edits?.review(id);
+    return this.#documents.receive(id, message, isStored);
+  }
+
+  noteRefusal(id: string): void {
+    this.edits?.noteRefusal(id);
+    this.#documents.noteRefusal(id);
+  }
+
+  /** Stops asking about a document that the account has removed. */
+  forget(id: string): void {
+    this.edits?.review(id);
+    this.#documents.forget(id);
+  }
+
+  /** Asks a tracked `Repo` for its edits now, instead of after its usual delay, and returns them. */
+  poll(connection: Connection): readonly Edit[] {
+    const { edits } = this;
+    if (edits === undefined) return [];
+    const request = async (edit: Edit): Promise<void> => {
+      const id = edit.handle.documentId;
+      if (!(await edits.isShared(edit, connection.hasOpened(id))) || connection.isClosed) return;
+      await edits.restore(edit);
+      connection.requestChanges(id);
+    };
+    const unsettled = edits.unsettled();
+    for (const edit of unsettled) request(edit).catch(this.#open.options.onError);
+    return unsettled;
+  }
+
+  /**
+   * Collects the changes that the `Repo` has made so far, and returns an error if the library may
+   * lack one.
+   * @param isReported true if the application gets that error, which it does only once for a reload
+   */
+  collect(
+    connection: Connection,
+    deadline: Deadline,
+    isReported: boolean,
+  ): Promise<ProtocolError | undefined> {
+    return this.edits === undefined
+      ? this.#collectOpen(connection, deadline, isReported)
+      : this.#collectEdits(this.edits, connection, deadline);
+  }
+
+  async #collectEdits(
+    { changes }: EditTracker,
+    connection: Connection,
+    deadline: Deadline,
+  ): Promise<ProtocolError | undefined> {
+    // Let the exchanges under way end first, since they need no further request.
+    await connection.port.drained();
+    const edits = this.poll(connection);
+    const isAnswered = ({ state }: Edit): boolean =>
+      state === "shared" ? connection.isClosed : state !== "unknown";
+    await unanswered(edits, isAnswered, { connection, changes, deadline });
+    const edit = edits.find(({ state }) => state !== "settled");
+    if (edit === undefined) return undefined;
+    const id = edit.handle.documentId;
+    if (connection.isClosed) return this.#disconnected(`has unsaved changes to automerge:${id}`);
+    return edit.state === "refused" ? this.#refused(id) : this.#late(id);
+  }
+
+  async #collectOpen(
+    connection: Connection,
+    deadline: Deadline,
+    isReported: boolean,
+  ): Promise<ProtocolError | undefined> {
+    const documents = this.#documents;
+    const reportedBefore = this.#reported;
+    await connection.port.drained();
+    if (connection.isClosed) return this.#disconnected("may have unsaved changes");
+    for (const id of documents.expectAnswers()) connection.probe(id);
+    const isAnswered = (id: string): boolean => !documents.isAwaited(id);
+    const wait = { connection, changes: documents.changes, deadline };
+    const firstLate = async (): Promise<string | undefined> =>
+      (await unanswered(documents.withAnswer("awaited"), isAnswered, wait))[0];
+    // The second round is for the documents that a slow `Repo` has announced during the first.
+    const late = (await firstLate()) ?? (await firstLate());
+    const { reloaded } = documents;
+    if (reloaded !== undefined && reloaded !== reportedBefore) {
+      if (isReported) this.#reported = reloaded;
+      return this.#open.error(
+        "InvalidState",
+        `the Repo has dropped automerge:${reloaded.id} from memory, so its latest changes may be lost`,
+        `${TRACK}, which saves them`,
+      );
+    }
+    const [refused] = documents.withAnswer("refused");
+    if (refused !== undefined) return this.#refused(refused);
+    return late === undefined ? undefined : this.#late(late);
+  }
+
+  #disconnected(what: string): ProtocolError {
+    const todo = "Save before you disconnect it or shut it down, or reconnect it and try again";
+    return this.#open.error(
+      "InvalidState",
+      `the Repo is disconnected, and ${what}`,
+      this.edits === undefined ? `${todo}. ${TRACK} to get this error only if it has any` : todo,
+    );
+  }
+
+  #refused(id: string): ProtocolError {
+    return this.#open.error(
+      "InvalidState",
+      `the Repo denies access to automerge:${id}, so its changes cannot be saved`,
+      "Allow it in shareConfig.access, and try again. To keep a document out of the account, refuse it in shareConfig.announce from the start",
+    );
+  }
+
+  #late(id: string): ProtocolError {
+    const todo = "Try again, and check that its shareConfig and storage answer promptly";
+    return this.#open.error(
+      "Timeout",
+      `the Repo has not handed over its changes to automerge:${id} in time`,
+      this.edits === undefined ? `${todo}. ${TRACK} if it unloads documents` : todo,
+    );
+  }
+}
+
+/**
+ * Waits for the `Repo`'s answers, and returns the items that have none at the deadline. That starts
+ * again while the adapter's own messages are delayed.
+ */
+async function unanswered<T>(
+  items: readonly T[],
+  isAnswered: (item: T) => boolean,
+  wait: {
+    readonly connection: Connection;
+    readonly changes: Notifier;
+    readonly deadline: Deadline;
+  },
+): Promise<readonly T[]> {
+  const { connection, changes, deadline } = wait;
+  let rest = items;
+  const areAnswered = (): boolean => (rest = rest.filter((one) => !isAnswered(one))).length === 0;
+  do {
+    await connection.port.drained();
+    await waitUntil(areAnswered, { watch: changes.watch, deadline: deadline() });
+  } while (rest.length > 0 && connection.port.isBehind);
+  return rest;
+}
