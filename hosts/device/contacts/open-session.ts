@@ -23,10 +23,15 @@ import { abortPositions, unbrokenCount } from "./retransmission.ts";
 import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
+interface SessionContext extends ContactsContext {
+  /** Checks whether the device has closed, so that its folder may belong to another process. */
+  readonly isClosed: () => boolean;
+}
+
 export class OpenSession {
   readonly stored: StoredPartyLedger;
   readonly agent: DeviceAgent;
-  readonly #context: ContactsContext;
+  readonly #context: SessionContext;
   readonly #stopping = new AbortController();
   readonly #outboxes = new Map<Card, ContactOutbox>();
   /**
@@ -51,7 +56,7 @@ export class OpenSession {
   #mustRequestOnJoining = false;
   #wasJoined = false;
 
-  constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
+  constructor(context: SessionContext, stored: StoredPartyLedger, onArchived: () => void) {
     const { device, time, observe, keyHolder, onOrphan, keepOrphan, onError } = context;
     const { ledger, events } = stored.party;
     this.#context = context;
@@ -195,7 +200,7 @@ export class OpenSession {
     });
     const isOver = this.#isOver();
     this.#stopping.abort(error);
-    this.archive();
+    this.archiveUnsettled();
     if (!isOver) this.#context.onError(error);
   }
 
@@ -204,13 +209,35 @@ export class OpenSession {
    * the archive. Unsent events are not sent.
    */
   archive(): void {
+    void this.#beginArchiving();
+    this.#context.files.removeOpen(this.stored.tag);
+  }
+
+  /**
+   * Like `archive`, but keeps the open file until the side effects are reported and the journals
+   * erased, since a restart looks only at open sessions.
+   */
+  archiveUnsettled(): void {
+    const { files, isClosed, onError } = this.#context;
+    const { settlement } = this.agent.host;
+    const finish = async (): Promise<void> => {
+      await settlement.drain();
+      if (!isClosed()) await settlement.settle(this.stored.charter.session);
+      if (!isClosed() && !settlement.hasUnhandled) files.removeOpen(this.stored.tag);
+    };
+    this.#beginArchiving().then(finish).catch(onError);
+  }
+
+  /** Stops the session and stores it in the archive. The promise resolves once settling has begun. */
+  #beginArchiving(): Promise<void> {
     this.#stop();
     for (const outbox of this.#outboxes.values()) void outbox.close();
     const { settlement } = this.agent.host;
     settlement.endJoining();
-    settlement.settle(this.stored.charter.session).catch(this.#context.onError);
+    const settling = settlement.settle(this.stored.charter.session).catch(this.#context.onError);
     this.stored.archive();
     this.#onArchived();
+    return settling;
   }
 
   /** Forgets a session whose opening was not stored. The failed write may have left its file. */

@@ -4,7 +4,9 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import type { Session } from "../../../runtime/event/session.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
+import { RESTORED } from "../../../runtime/session/journal/secret.ts";
 import type { ContactsContext } from "./context.ts";
 import { LateAnswers } from "./late-answers.ts";
 import { charterIn, eventsIn, readMessage, requestIn } from "./messages.ts";
@@ -32,9 +34,6 @@ interface SessionsOptions extends ContactsContext {
   readonly onInvitation: (session: OpenSession) => void;
 }
 
-/** The reason given when a restored device abandons a session. */
-export const RESTORED = "this device was restored from a backup";
-
 export class Sessions {
   /** The open sessions with contacts, by tag (a hash of the session's id), oldest first. */
   readonly open: Map<string, OpenSession> = new Map();
@@ -59,19 +58,23 @@ export class Sessions {
   /**
    * Opens the stored sessions. A device restored from a backup abandons them instead, since it
    * cannot know what it has signed since.
+   * @param isRestored checks whether a backup has brought the session back
    */
-  load(isRestored: boolean): void {
+  load(isRestored: (session: Pick<Session, "id" | "participants">) => boolean): void {
     const { files, onError } = this.#options;
     for (const tag of files.openTags()) {
       try {
         if (files.has("archive", tag)) {
-          // The session was archived, but its open file was left behind.
-          files.removeOpen(tag);
+          // The open file stays until an abandoned session's side effects are reported.
+          this.add(
+            new StoredPartyLedger(this.#options, "archive", files.read("archive", tag)),
+          ).archiveUnsettled();
           continue;
         }
         const stored = files.read("open", tag);
         const session = this.add(new StoredPartyLedger(this.#options, "open", stored));
-        if (isRestored) session.abandon(RESTORED);
+        const { participants = {} } = session.stored.party.session ?? {};
+        if (isRestored({ id: stored.charter.session, participants })) session.abandon(RESTORED);
         else if (stored.isDamaged === true) session.abandon("its file is damaged");
         else session.update();
       } catch (error) {
@@ -84,7 +87,8 @@ export class Sessions {
 
   /** Opens a session on this ledger, and tracks it until it is archived. */
   add(stored: StoredPartyLedger): OpenSession {
-    const session = new OpenSession(this.#options, stored, () => {
+    const context = { ...this.#options, isClosed: () => this.#isClosed };
+    const session = new OpenSession(context, stored, () => {
       this.open.delete(stored.tag);
       void settlement.drain().then(() => this.settlements.delete(settlement));
     });

@@ -126,7 +126,6 @@ export class StoredPartyLedger {
   archive(): void {
     this.#shelf = "archive";
     this.#store([]);
-    this.#context.files.removeOpen(this.tag);
   }
 
   #store(added: readonly SignedEvent[]): void {

@@ -4,7 +4,7 @@
  * preserves. Any other restore shows when a peer sends an event that this device signed and lacks.
  *
  * The owner then suspends the account, `sessions/contacts.ts` abandons the sessions with contacts,
- * and `disk/last-restore.ts` erases the single-use secrets.
+ * and `disk/last-restore.ts` erases the single-use secrets and the seeds of the sessions' roles.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
@@ -115,6 +115,8 @@ export class Restore {
     const state = this.#state;
     if (open.isClosed || state.kind !== "catching-up") return;
     storage.lastRestore.finish();
+    // Only now does the ledger show the sessions that this device joined after the backup.
+    storage.roles.revokeAll();
     this.#state = { kind: "caught-up" };
     try {
       afterRestoring(open);

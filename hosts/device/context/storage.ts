@@ -54,6 +54,7 @@ import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.ts";
 import { closeAll } from "./closers.ts";
 import type { Closers } from "./closers.ts";
+import { RestoredRoles } from "./restored-roles.ts";
 
 /** The open key store and ledger of a device, with the other state that it keeps in its folder. */
 export interface Storage {
@@ -70,6 +71,7 @@ export interface Storage {
   /** The record of used signing nonces, which must never be used again. */
   readonly marks: BurnFolder;
   readonly secrets: SecretFiles;
+  readonly roles: RestoredRoles;
   readonly lastRestore: LastRestore;
   /** The relays that the device has left, kept until it has read their documents. */
   readonly formerRelays: FormerRelayList;
@@ -222,10 +224,11 @@ function loadStorage(
   const isWhole = report.lost === 0 && report.incarnation > 1;
   const saved = (): AccountRecord => account;
   const secrets = new SecretFiles(store, marks, device);
-  const lastRestore = new LastRestore({ store, secrets, random, onError });
+  const roles = new RestoredRoles(store, ledger, id);
+  const lastRestore = new LastRestore({ store, secrets, roles, random, onError });
   const parts = { disk, store, device, ledger, marks, formerRelays, switches };
   if (url !== undefined) switchRelay(options, { ...parts, saved, save }, url);
-  return { ...parts, secrets, lastRestore, setPassphrase, isWhole, saved, save };
+  return { ...parts, secrets, roles, lastRestore, setPassphrase, isWhole, saved, save };
 }
 
 /** Stores another relay's URL, without copying documents. An account's first relay gets a new channel key. */

@@ -30,6 +30,7 @@ const stored = record<Restore>({
 interface LastRestoreOptions {
   readonly store: KeyStore;
   readonly secrets: SecretFiles;
+  readonly roles: { readonly revokeAll: () => void };
   readonly random: RandomBytes;
   readonly onError: (error: unknown) => void;
 }
@@ -52,7 +53,7 @@ export class LastRestore {
   }
 
   /**
-   * Records a new restore, and erases the secrets.
+   * Records a new restore, erases the secrets, and revokes the sessions' roles.
    * @throws ProtocolError `Storage`, after which `finish` must succeed before any secret is used
    */
   begin(): void {
@@ -62,7 +63,7 @@ export class LastRestore {
 
   /** Completes an erasure that a crash or a full disk has interrupted, if there is one. */
   finish(): void {
-    const { store, secrets, onError } = this.#options;
+    const { store, secrets, roles, onError } = this.#options;
     const restore = this.#restore;
     if (restore?.stage !== "erasing") return;
     let hadSecrets: boolean;
@@ -71,6 +72,7 @@ export class LastRestore {
     } finally {
       hadSecrets = secrets.eraseAll();
     }
+    roles.revokeAll();
     store.save(NAME, { ...restore, stage: "erased" });
     this.#restore = { ...restore, stage: "erased" };
     // An application that stores no secret here expects no error from a restore that succeeds.

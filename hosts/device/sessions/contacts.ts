@@ -22,6 +22,7 @@ import type {
   Starting,
 } from "../../../runtime/index.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
+import { RESTORED } from "../../../runtime/session/journal/secret.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -53,7 +54,7 @@ import { signCharter, tagOf } from "../contacts/messages.ts";
 import { KeptMessages } from "../contacts/kept-messages.ts";
 import type { OpenSession } from "../contacts/open-session.ts";
 import type { Opening } from "../contacts/opening.ts";
-import { RESTORED, Sessions } from "../contacts/sessions.ts";
+import { Sessions } from "../contacts/sessions.ts";
 import { RelayWatches } from "../contacts/relay-watches.ts";
 import { StoredPartyLedger } from "../contacts/stored-party-ledger.ts";
 import { requireDeclaredUndos } from "../../../runtime/session/open/stream-undos.ts";
@@ -317,7 +318,7 @@ export class Contacts {
     const record = store.has(INBOXES_RECORD) ? store.load(INBOXES_RECORD) : { relays: [] };
     refuseNewer("the list of inboxes", record, VERSION);
     this.#relays = v.parse(inboxesShape, record).relays;
-    this.#sessions.load(open.wasRestored);
+    this.#sessions.load((session) => open.wasRestored || open.storage.roles.isRevoked(session));
     this.#isActive = true;
     open.onClose(() => this.#close());
     open.watch(() => this.#followStanding());

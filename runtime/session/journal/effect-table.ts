@@ -288,10 +288,11 @@ export class EffectTable {
 
   /**
    * Checks whether an earlier run got the action's answer in time. A late answer has no journal
-   * entry under the action's own key.
+   * entry under the action's own key. A backup cannot rule out that the answer came, and was used.
    */
   wasAwaited(key: string): boolean {
-    return this.options.journal.recovered(key) !== undefined;
+    const { journal } = this.options;
+    return journal.mayBeBehind || journal.recovered(key) !== undefined;
   }
 
   /**

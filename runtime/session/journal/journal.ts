@@ -38,6 +38,8 @@ const lineShape = v.strictTuple([v.string(), v.number(), v.number(), v.string()]
 const encoder = new TextEncoder();
 
 export class Journal {
+  /** True for a revoked role, which may have gone on after the backup that this journal is from. */
+  mayBeBehind = false;
   readonly #store: ErasableSecrets;
   readonly #name: string;
   /** The journal entries that earlier runs of the role wrote. */

@@ -4,6 +4,9 @@
  * runs its script again from the beginning, and needs this state to reproduce the events that it
  * has already signed. The secret therefore survives a restart, and is erased when the role ends. It
  * cannot be derived from the device's long-term keys.
+ *
+ * A role is *revoked* if its record has no seed, because a backup has brought the record back. Such
+ * a role takes no further step. Its inputs and journal stay until its side effects are settled.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -60,6 +63,8 @@ export interface RoleSecret {
   readonly isNew: boolean;
   /** True if the role has run before, even if its secret is gone. */
   readonly isResumed?: boolean;
+  /** Set if the role is revoked. It is the error that `derive` and `requireJournal` then throw. */
+  readonly revocation?: ProtocolError | undefined;
   /** False if 0.5 or an earlier release began the role, which then finishes under its rules for answers, `entropy` and calls' params. */
   readonly hasCurrentRules: boolean;
   /** The device's private inputs. Once the role has acted, a restart restores the original ones. */
@@ -82,8 +87,8 @@ interface StoredRole extends RestoredInputs {
   readonly version?: number | undefined;
   /** The role's private inputs, serialized. Records of earlier releases have `data` instead. */
   readonly snapshot?: string | undefined;
-  /** The seed of the role's randomness. */
-  readonly secret: Uint8Array;
+  /** The seed of the role's randomness. Absent if the role is revoked. */
+  readonly secret?: Uint8Array | undefined;
   /** The epoch at which each sleep ends, by the sleep's name. */
   readonly pauses: Readonly<Record<string, number>>;
 }
@@ -91,7 +96,7 @@ interface StoredRole extends RestoredInputs {
 const storedRole = record<StoredRole>({
   version: optional(integer()),
   snapshot: optional(text()),
-  secret: bytes(32),
+  secret: optional(bytes(32)),
   data: optional(anything()),
   isWhole: boolean(),
   pauses: table(integer()),
@@ -103,8 +108,15 @@ const storedRole = record<StoredRole>({
  */
 const MAX_INLINE_INPUTS = 128 * 1024;
 const INPUTS = "inputs";
+const RECORD_LIMITS = { maxBytes: MAX_KEPT_BYTES, maxDepth: 34 };
 /** The journal key that marks a role with `hasCurrentRules`. */
 const CURRENT_RULES = "current rules";
+
+/** The reason with which a revoked role ends. */
+export const RESTORED = "this device was restored from a backup";
+
+/** The record of a revoked role that began after the backup. */
+export const REVOKED_ROLE: Uint8Array = encode({ version: FORMAT, isWhole: false, pauses: {} });
 
 /** Creates the role's secret, or loads it after a restart. */
 export function* beginSecret(
@@ -125,8 +137,11 @@ export function* beginSecret(
       : unguarded(device.erasable);
   const journal = new Journal(store, name, hasSegments(script));
   if (!isNew) yield* journal.recover();
+  const revocation = isNew || before.secret !== undefined ? undefined : revokedError(identity);
+  journal.mayBeBehind = revocation !== undefined;
   // Once an event or an action may depend on the inputs, a replay needs the same ones.
-  const areInputsFixed = hasWritten || journal.keys.some((key) => key.startsWith("action "));
+  const areInputsFixed =
+    hasWritten || revocation !== undefined || journal.keys.some((key) => key.startsWith("action "));
   const inputs = (areInputsFixed ? mergePreferringStored : mergePreferringGiven)(
     before && inputsIn(before, journal),
     identity.inputs,
@@ -151,13 +166,18 @@ export function* beginSecret(
     if (isMarked) journal.record(CURRENT_RULES, "");
     yield* journal.flush();
   }
-  const derive: SecretStreams = isLost
-    ? lostSecret(identity)
-    : (...path) => deriveEntropy(secret, ...path);
-  const requireJournal = isLost ? lostSecret(identity) : () => undefined;
+  const requireJournal = (): void => {
+    if (revocation !== undefined) throw revocation;
+    if (isLost) lostSecret(identity)();
+  };
+  const derive: SecretStreams = (...path) => {
+    requireJournal();
+    return deriveEntropy(secret, ...path);
+  };
   const hasCurrentRules = isMarked || journal.recovered(CURRENT_RULES) !== undefined;
   const isResumed = !isNew || hasWritten;
-  return { derive, isNew, isResumed, hasCurrentRules, inputs, pause, journal, requireJournal };
+  const state = { isNew, isResumed, revocation, hasCurrentRules };
+  return { ...state, derive, inputs, pause, journal, requireJournal };
 }
 
 /** Returns true if a script has a `local` step, or a function that runs once for each member of a family. */
@@ -175,9 +195,33 @@ function inputsIn(saved: StoredRole, journal: Journal): unknown {
 /** Loads a role's stored secret. Returns `undefined` if it is absent or malformed. */
 function* loadRole({ erasable }: Device, name: string): Task<StoredRole | undefined> {
   const loaded = yield* settled(erasable.load(name));
-  const reading = loaded && readCbor(loaded, { maxBytes: MAX_KEPT_BYTES, maxDepth: 34 });
+  const reading = loaded && readCbor(loaded, RECORD_LIMITS);
   if (reading?.ok === true) refuseNewer(`the stored record "${name}"`, reading.value);
   return reading?.ok === true && fits(storedRole, reading.value) ? reading.value : undefined;
+}
+
+/**
+ * Tells whether a role's record is revoked, and gives the record that revokes it. Returns `undefined`
+ * for any other record.
+ */
+export function storedSeedOf(
+  loaded: Uint8Array,
+): { readonly isRevoked: boolean; readonly revoked: Uint8Array } | undefined {
+  const reading = readCbor(loaded, RECORD_LIMITS);
+  if (!reading.ok || !fits(storedRole, reading.value)) return undefined;
+  const { secret, ...rest }: StoredRole = reading.value;
+  return { isRevoked: secret === undefined, revoked: encode(rest) };
+}
+
+/** Checks whether the role with this record is revoked. An unreadable record is not. */
+export function* isRevoked({ erasable }: Pick<Device, "erasable">, name: string): Task<boolean> {
+  try {
+    const loaded = yield* settled(erasable.load(name));
+    return loaded !== undefined && storedSeedOf(loaded)?.isRevoked === true;
+  } catch (error) {
+    if (error instanceof ProtocolError) return false;
+    throw error;
+  }
 }
 
 /** Loads the stored inputs of this device's unfinished role in the session, if it has one. */
@@ -237,6 +281,15 @@ function lostSecret({ session, script, device }: RoleIdentity): () => never {
   };
 }
 
+function revokedError({ session, script, device }: RoleIdentity): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `${RESTORED}, and has erased the session's entropy`,
+    todo: "Return what undo needs from the step's own action",
+    where: { protocol: session.protocol, role: script.role, device: device.id },
+  });
+}
+
 /** Checks whether the role has written an event other than the session's opening. */
 function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   const own = ledger.events({ session: session.id, authors: [device.id] });
@@ -254,4 +307,9 @@ export function crashCountName(session: string): string {
 /** Returns the storage name of a role's secret, which also prefixes its journal's pages. */
 export function roleSecretName(session: string, role: string): string {
   return `session-${sha256Hex(lengthPrefixed("aura/session/secret/v1", session, role))}`;
+}
+
+/** Checks whether a name has the form of `roleSecretName`'s, which `crashCountName`'s have too. */
+export function isRoleSecretName(name: string): boolean {
+  return /^session-[0-9a-f]{64}$/.test(name);
 }

@@ -38,7 +38,7 @@ import { tellError } from "../journal/orphan.ts";
 import { withRan } from "../journal/ran.ts";
 import { PARAMS, Readings, shareAdopted } from "../journal/readings.ts";
 import { replaysFirst } from "../journal/resume-rules.ts";
-import { beginSecret, nestedSecret } from "../journal/secret.ts";
+import { RESTORED, beginSecret, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 
 import { sharedRun } from "../journal/shared-run.ts";
@@ -200,11 +200,17 @@ export function openRole<Result>(
       (script.keys && new Position()));
   const task = (breakpoint?: Breakpoint): Task<unknown> =>
     withUndo(stages, stages.settlement, (error) =>
-      runRole(stages, error, { breakpoint, position }),
+      runRole(stages, error ?? endIfRevoked(stages), { breakpoint, position }),
     );
   // The cast is needed because the interpreter is untyped. The script's type determines the
   // outcome's.
   return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
+}
+
+/** Returns the error with which a revoked role aborts before its first step. */
+function endIfRevoked({ env }: Stages): ProtocolError | undefined {
+  if (env.secret.revocation === undefined || ownEnd(env).hasEnded) return undefined;
+  return cancelled(new Cancellation("Failed", RESTORED), placeOf(env, openedStep), env.scripts);
 }
 
 /** The optional trackers of a running sequence of steps, and the hook for single-stepping. */

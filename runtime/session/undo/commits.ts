@@ -111,6 +111,9 @@ export class Commits {
     this.#config = config;
     this.#onChange = onChange;
     this.#state = { ...START, ...readEntry(journal.recovered(STATE) ?? "{}") };
+    // Messages that the journal lacks may have revealed any of the side effects.
+    if (journal.mayBeBehind)
+      for (const key of effects.all.keys()) this.publish(this.#stampAt(key) ?? {});
     this.#scan();
     this.#unsubscribe = ledger.subscribe((event) => {
       this.#noteCommitPoint(event);
@@ -177,6 +180,11 @@ export class Commits {
       ...merged(this.#ownStamps(this.#pending.get(commit)), own),
     });
     if (this.#applyPending()) this.#onChange();
+  }
+
+  /** Checks whether the action got its stamp, if any, after a backup. No commit point can then be matched to it. */
+  isUntraceable(key: string): boolean {
+    return this.#journal.mayBeBehind && this.#stampAt(key) === undefined;
   }
 
   isFinal(key: string): boolean {

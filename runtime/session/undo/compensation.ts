@@ -176,7 +176,7 @@ export class Compensation {
 
   /**
    * Calls an effect's `undo`, with retries. The result is `failed` if the attempts ran out, and
-   * `impossible` if the action has no answer, the `undo` needs a stale share, or undoing was abandoned.
+   * `impossible` if the action has no answer, the `undo` needs a stale share or erased entropy, or undoing was abandoned.
    */
   *#undo(effect: Effect): Task<"undone" | "failed" | "impossible"> {
     const { due, reporter, table } = this.#review;

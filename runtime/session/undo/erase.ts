@@ -17,7 +17,7 @@ import { Effects } from "../journal/effects.ts";
 import type { TrackedRole } from "../journal/effects.ts";
 import { sessionOn } from "../journal/opened-session.ts";
 import { Journal, isStored } from "../journal/journal.ts";
-import { crashCountName, roleSecretName } from "../journal/secret.ts";
+import { crashCountName, isRevoked, roleSecretName } from "../journal/secret.ts";
 import type { Owner } from "./owner.ts";
 import { wasUnsettled } from "./conditions.ts";
 import { RoleSettlement } from "./role-settlement.ts";
@@ -39,6 +39,8 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
   const isDone = (): boolean => trackedRoles().every((each) => each.isDone);
   const journal = new Journal(device.erasable, name);
   const wasStored = yield* isStored(device.erasable, name);
+  if (wasStored && trackedRoles().length === 0)
+    journal.mayBeBehind = yield* isRevoked(device, name);
   if (
     wasStored &&
     trackedRoles().length === 0 &&

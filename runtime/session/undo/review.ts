@@ -81,7 +81,8 @@ export class EffectReview {
   }
 
   canUndo({ call }: Effect): boolean {
-    return this.#undoer?.canUndo(call) === true;
+    const mayBeFinal = this.records.commits?.isUntraceable(call.key) === true;
+    return !mayBeFinal && this.#undoer?.canUndo(call) === true;
   }
 
   /**

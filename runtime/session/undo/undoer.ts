@@ -76,8 +76,11 @@ export class Undoer {
       const context = this.sites.contextAt(call.key, signal, extra);
       return callAuthor(undo, context, loggableOrphan(orphan));
     });
-    if (end.status === "threw")
-      return { cause: end.error, isFinal: this.#staleKeys.has(end.error) };
+    if (end.status === "threw") {
+      const { revocation } = this.role.env.secret;
+      const needsSeed = revocation !== undefined && end.error === revocation;
+      return { cause: end.error, isFinal: needsSeed || this.#staleKeys.has(end.error) };
+    }
     if (end.status === "unknown")
       return { cause: new Error(`it did not return within ${UNDO_WITHIN} seconds`) };
     this.role.notices.tell(call.step, { kind: "computed", undone: true });

@@ -203,6 +203,49 @@ it("is a property of simulated runs", async () => {
   expect(await broken()).toContain("hotel undid Room, which Paid had made final");
 });
 
+describe("a device that is restored to the middle of an action", () => {
+  /** The bank's `Paid` decides how far the session gets before the restore. */
+  async function restored(kind: string, Paid: () => Promise<number>) {
+    const { undone, actions } = setUp();
+    const world = new World();
+    const names = { ...participants } as Record<keyof typeof participants, string>;
+    if (kind === "account") await world.account(["hotel", "agency", "bank"]);
+    else {
+      await world.account(["hotel"]);
+      for (const name of ["agency", "bank"] as const)
+        names[name] = await (await world.account([name])).card();
+    }
+    const others = { agency: { ...actions.agency, Done: () => 1 }, bank: { Paid } };
+    for (const name of ["agency", "bank"])
+      world.home(name).handle(relayed, () => ({ actions: others }), { with: ["contact"] });
+    let backup = world.backup("hotel");
+    const run = () => ((backup = world.backup("hotel")), 1);
+    const hotel = { ...actions.hotel, Room: { ...actions.hotel.Room, run } };
+    world.home("hotel").start(relayed, { participants: names, actions: { hotel } });
+    await world.pass(5);
+    world.crash("bank");
+    world.restore("hotel", backup);
+    const orphans: string[] = [];
+    const home = await world.open("hotel", { onOrphan: ({ step }) => void orphans.push(step) });
+    home.handle(relayed, () => ({ actions: { hotel: actions.hotel } }));
+    await world.pass(30);
+    return { undone, orphans };
+  }
+  const never = () => new Promise<number>(() => undefined);
+
+  it("keeps its effect if the session has completed since", async () => {
+    const fates = await restored("account", async () => 1);
+    expect(fates).toEqual({ undone: [], orphans: [] });
+  });
+
+  it.each(["account", "contacts"])(
+    "reports its effect, which a commit point may have followed (%s)",
+    async (kind) => {
+      expect(await restored(kind, never)).toEqual({ undone: [], orphans: ["Room"] });
+    },
+  );
+});
+
 describe.each(["undo", "once"])("a step with %s, whose committer is gone,", (kind) => {
   it.each(["keep", "undo"] as const)(
     "is in doubt until the application chooses to %s",

@@ -120,7 +120,7 @@ export class ContactParty {
       onRefusal: (error) => this.refusals.push(error),
       onInvitation: ({ stored }) => this.invitations.push(stored.tag),
     });
-    this.sessions.load(isRestored);
+    this.sessions.load(() => isRestored);
     return this.sessions;
   }
 
