@@ -12,6 +12,7 @@ import type { Participants } from "../../../dsl/model/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { deviceNameOf } from "../../../runtime/event/pinned-keys.ts";
+import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type {
   DeviceAgent,
@@ -23,6 +24,7 @@ import type {
 } from "../../../runtime/index.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { RESTORED } from "../../../runtime/session/journal/secret.ts";
+import { requireNoShare } from "../../../runtime/session/keys/share-in-inputs.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -205,6 +207,8 @@ export class Contacts {
         fieldOf(starting, "actions"),
       ),
     );
+    const roles = rolesPlayedBy(opening.session.participants, this.#context.device.id);
+    requireNoShare(protocol.scripts, roles, fieldOf(starting, "inputs"), this.#context.keyHolder);
     return pendingRun<Result, Actions>(opening.session, async (cancelled, progress) => {
       const signal = anySignal([cancelled, starting.signal ?? cancelled]);
       const joining = { ...starting, signal, progress };

@@ -28,7 +28,9 @@ import { SessionHost } from "../host/session-host.ts";
 import type { EndedSession } from "../journal/effects.ts";
 import { deviceHosting } from "../journal/hosting.ts";
 import { tellError } from "../journal/orphan.ts";
+import { storedInputsOf } from "../journal/secret.ts";
 import { keysToPin } from "../keys/pin.ts";
+import { requireNoShare } from "../keys/share-in-inputs.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
 import { devicesWithoutKey, offeredBy, sealingKeysFor } from "../sealing/offers.ts";
 import { offerKey, renewKey } from "../sealing/one-time-keys.ts";
@@ -42,7 +44,7 @@ import type { KeyWaiter } from "./await-keys.ts";
 import type { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
 import type { Joining, OutcomesByRole, PromptingRun, RunOptions, Starting } from "../host/run.ts";
-import { declineOn, invitationsOn, joinOn, requireNewActions } from "./joining.ts";
+import { declineOn, invitationsOn, joinOn, requireNewJoining } from "./joining.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
 import { requireStreamActions } from "./stream-undos.ts";
 import { fieldOf } from "../host/passed-actions.ts";
@@ -179,6 +181,7 @@ export class DeviceAgent {
     const participants = detached(starting.participants);
     const roles = rolesPlayedBy(participants, device.id);
     requireStreamActions(protocol, roles, fieldOf(starting, "actions"));
+    requireNoShare(protocol.scripts, roles, fieldOf(starting, "inputs"), keyHolder);
     const scripts = Object.values(protocol.scripts);
     const script = { ...scripts[0], protocol: protocol.name, digest: protocol.digest };
     const wire = paramsToWire(script, openingParams(protocol, params));
@@ -241,7 +244,7 @@ export class DeviceAgent {
     invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     joining: NoInfer<Joining<Inputs, Result, unknown, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
-    requireNewActions(this.host, invitation, joining);
+    requireNewJoining(this.host, invitation, joining);
     return joinOn(this.host, invitation, joining);
   }
 
@@ -275,6 +278,9 @@ export class DeviceAgent {
     signal?: AbortSignal,
   ): Promise<OutcomesByRole<Scripts>> {
     const matching = scriptsUnder(scripts, session.digest);
+    const { device, keyHolder } = this.#options;
+    if (keyHolder !== undefined && (await drive(storedInputsOf(device, session))) === undefined)
+      requireNoShare(matching, rolesPlayedBy(session.participants, device.id), inputs, keyHolder);
     return this.host.run(session, matching, inputs, signal === undefined ? {} : { signal });
   }
 }

@@ -15,6 +15,7 @@ import { bindRoles, fieldOf, actionsForVersion, requireNoPrompts } from "../host
 import type { PromptingRun, RunOptions } from "../host/run.ts";
 import type { SessionHost } from "../host/session-host.ts";
 import { storedInputsOf } from "../journal/secret.ts";
+import { requireNoShare } from "../keys/share-in-inputs.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { requireParams } from "./arguments.ts";
 import type { Invitation } from "./invitations.ts";
@@ -97,10 +98,10 @@ export function refusePrompts<Params, Who extends Participants, Inputs, Result, 
 }
 
 /**
- * Checks the actions for a session that this device has not begun.
- * @throws ProtocolError as `requireStreamActions` does
+ * Checks the actions and inputs for a session that this device has not begun.
+ * @throws ProtocolError as `requireStreamActions` and `requireNoShare` do
  */
-export function requireNewActions<
+export function requireNewJoining<
   Params,
   Who extends Participants,
   Inputs,
@@ -115,6 +116,7 @@ export function requireNewActions<
   const { protocol, roles, earlier, resumed, outdated } = invitation;
   if (resumed === true || outdated === true) return;
   requireStreamActions({ ...protocol, ...earlier }, roles, fieldOf(joining, "actions"));
+  requireNoShare(protocol.scripts, roles, fieldOf(joining, "inputs"), host.options.keyHolder);
 }
 
 /** Rejects a promise that was passed in place of an invitation. */

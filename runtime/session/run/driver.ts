@@ -68,7 +68,6 @@ import { perform, performReturn } from "./perform.ts";
 import type { Track } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
 import { suspendIfFailed, Race } from "./race.ts";
-import { warnOfShareInInputs } from "./share-warning.ts";
 import { awaitActions, closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import type { Breakpoint } from "./stepper.ts";
@@ -273,7 +272,6 @@ function* prepareKeys(
   position: Position | undefined,
 ): Task<void> {
   if (abort.failure !== undefined) return;
-  warnOfShareInInputs(env);
   const refusal = yield* keysRefusal(env, options.keys, abort.waitAt(openedStep));
   if (typeof refusal === "string")
     throw abort.abort(cancelled(new Cancellation("Declined", refusal), placeOf(env, openedStep)));

@@ -10,6 +10,7 @@ import { announce } from "../../../../runtime/session/send/write.ts";
 import { contribute } from "../../../runtime/keys/generated/contribute.protocol.ts";
 import { keyless } from "../../../runtime/keys/generated/keyless.protocol.ts";
 import { separately } from "../../../runtime/keys/generated/separately.protocol.ts";
+import { hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
 import { World } from "../world/world.ts";
 import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { pair } from "../../../runtime/keys/generated/pair.protocol.ts";
@@ -416,17 +417,50 @@ it("a called choreography needs no handler of its own", async () => {
   expect(warnings).toEqual([]);
 });
 
-it("a share in inputs causes a warning that names keys", async () => {
-  const { world, laptop } = await scene("account");
-  const warnings = collectWarnings();
-  const run = (key: unknown) =>
-    world.run(
-      laptop.start(keyless, { participants: { holder: "laptop" }, inputs: { key } }).result,
-    );
-  await run(await laptop.publicPackage("vault"));
-  expect(warnings).toEqual([]);
-  await run({ scalar: (await laptop.account.key("vault"))?.secret });
-  expect(warnings).toEqual([expect.stringMatching(/hold a key share.*keys: \["vault"\]/)]);
+describe.each(KINDS)("a share in inputs (%s)", (kind) => {
+  const inputsAndCard = async () => {
+    const { world, laptop, cards } = await scene(kind);
+    const key = await laptop.account.key("vault");
+    const [card = ""] = cards;
+    return { world, laptop, key, peer: kind === "account" ? "laptop" : card };
+  };
+  const greeting = protocolOf({
+    a: { ...scriptOf("a", hear("Hi", "b")), format: 2 },
+    b: { ...scriptOf("b", say("Hi", "hi")), format: 2 },
+  });
+  const refusal = /hold a key share.*keys: \["vault"\]/s;
+
+  it("is refused by start, however deep it lies", async () => {
+    const { world, laptop, key } = await inputsAndCard();
+    const a = kind === "account" ? "desk" : await world.home("desk").card();
+    const start = (inputs: unknown) =>
+      laptop.start(greeting, { participants: { a, b: "laptop" }, inputs });
+    for (const inputs of [key, { key }, { list: [{ scalar: key?.secret }], run: () => 1 }])
+      expect(() => start(inputs)).toThrow(refusal);
+    expect(() => start({ key: key?.publicPackage })).not.toThrow();
+  });
+
+  it("is refused from a handler, unless the session resumes", async () => {
+    const { world, laptop, key, peer } = await inputsAndCard();
+    const options = { with: ["contact"] } as const;
+    const start = (a: string, b: string) =>
+      world.home("desk").start(greeting, { participants: { a, b }, pace: 1000 }).result;
+    const stop = laptop.handle(greeting, () => ({ inputs: { key } }), options);
+    await expect(world.run(start("desk", peer))).rejects.toMatchObject({ reason: "Declined" });
+    expect(world.errors).toEqual([expect.stringMatching(refusal)]);
+    stop();
+
+    const b = kind === "account" ? "desk" : await world.home("desk").card();
+    laptop.start(greeting, { participants: { a: "laptop", b }, pace: 1000 });
+    await world.settle();
+    await world.close("laptop");
+    const saved: unknown[] = [];
+    const save = (result: unknown) => void saved.push(result);
+    (await world.open("laptop")).handle(greeting, () => ({ inputs: { key }, save }));
+    world.home("desk").handle(greeting, () => ({}), options);
+    await world.settle();
+    expect(saved).toEqual([{ text: "hi" }]);
+  });
 });
 
 it("a damaged store of shares does not fail a session without keys", async () => {
