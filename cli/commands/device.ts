@@ -45,7 +45,7 @@ export const addDevice: AddCommand = (program, host) => {
       .option("--yes", "approve every request without asking")
       .option(
         "--cooldown <duration>",
-        "how long a recovery by guardians can be vetoed, such as 10m or 2d; saved for later starts (default: the saved one, or 60s)",
+        "how long a recovery by guardians can be vetoed, such as 10m or 2d; saved for later starts (default: the saved one, or 2d)",
         secondsUpTo(365),
       )
       .option("--log", "log protocol steps to stderr, as JSON lines");

@@ -115,8 +115,7 @@ export class DeviceConsole {
     { agrees, cooldown: cooldownFlag, ...options }: ConsoleOptions,
     host: CommandHost,
   ): Promise<DeviceConsole> {
-    const configuredCooldown = cooldownFlag ?? (await savedCooldown(options));
-    const cooldown = configuredCooldown ?? DEFAULT_COOLDOWN;
+    const cooldown = cooldownFlag ?? (await savedCooldown(options)) ?? DEFAULT_COOLDOWN;
     const questions = new Questions((line) => host.out(escaped(line)), options.time);
     const ask: Ask = async (...question) => agrees || questions.ask(...question);
     let opened: DeviceConsole | undefined = undefined;
@@ -137,10 +136,6 @@ export class DeviceConsole {
     const home = await Home.open({ ...options, policy, observe, onError });
     if (cooldownFlag !== undefined) await saveCooldown(options, cooldownFlag).catch(onError);
     host.out(`${home.id} is running. Type help to list the commands.`);
-    if (configuredCooldown === undefined && home.snapshot().guardians.length > 0)
-      host.out(
-        `The recovery cooldown is ${DEFAULT_COOLDOWN}s. For a longer one, reopen with --cooldown, which is saved.`,
-      );
     opened = new DeviceConsole(host, questions, { home, ask, cooldown });
     return opened;
   }

@@ -8,11 +8,8 @@ import type { HomeFolder } from "../../hosts/device/index.ts";
 import { hasFile, writeWhole } from "../../runtime/platform/files.ts";
 import type { Files } from "../../runtime/platform/files.ts";
 
-/**
- * The default recovery cooldown, in seconds. A real account needs days, so that a device that is
- * not lost has time to veto.
- */
-export const DEFAULT_COOLDOWN = 60;
+/** The default recovery cooldown, in seconds: two days, so that the owner has time to veto. */
+export const DEFAULT_COOLDOWN = 172_800;
 
 const FILE = "cli-cooldown";
 

@@ -152,14 +152,14 @@ it("recovers a phone after two days, while the guardians quit and return", async
   await world.run(phone.entrust("dkd", { members: guardians, threshold: 2 }));
   await world.close("phone", ...guardians);
   const visit = async (name: string): Promise<void> => {
-    const guardian = await sitAt(name, true, 2 * DAY);
+    const guardian = await sitAt(name, true);
     await world.pass(60);
     await guardian.quit();
   };
-  const bob = await sitAt("bob", true, 2 * DAY);
+  const bob = await sitAt("bob", true);
   await bob.answers("cancel-recovery", /has withdrawn/);
   await world.run(world.join("new", await bob.answers("recover", /aura device join/)));
-  const owner = await sitAt("new", true, 2 * DAY);
+  const owner = await sitAt("new", true);
   await world.pass(60);
   await bob.quit();
   await owner.answers("status", /^Recovery to new: open, waiting for cy/);
@@ -209,12 +209,12 @@ async function recovering(guardians: readonly string[]) {
   const bob = await sitAt("bob", true);
   await world.run(world.join("new", await bob.answers("recover phone", /aura device join/)));
   await bob.hears(/^The cooldown is 5 minutes/);
-  return { bob, owner: await sitAt("new", true) };
+  return { bob, owner: await sitAt("new", true, 300) };
 }
 
 it("explains a refusal, a no and a quit during a recovery", async () => {
   const { bob } = await recovering(["bob", "cy", "di", "ed"]);
-  const undecided = await sitAt("cy", false);
+  const undecided = await sitAt("cy", false, 300);
   await undecided.hears(/cooldown is 5 minutes. Do the new device/);
   await undecided.quit();
   await undecided.hears(/^You will be asked again/);
@@ -222,7 +222,7 @@ it("explains a refusal, a no and a quit during a recovery", async () => {
   const cy = await sitAt("cy", false);
   await cy.hears(/Do the new device/);
   await cy.answers("no", /only this guardian's part.*bob must type recover again/);
-  await sitAt("di", true, 2 * DAY);
+  await sitAt("di", true);
   await bob.shows(/di: .*is 5 minutes and this guardian's is 2 days.*longer one/);
   await bob.quit();
   await bob.hears(/^The recovery continues when you reopen/);
@@ -234,7 +234,7 @@ it("explains a refusal, a no and a quit during a recovery", async () => {
 
 it("says whom to open after a recovery, and tells the removed device", async () => {
   const { owner } = await recovering(["bob", "cy"]);
-  await sitAt("cy", true);
+  await sitAt("cy", true, 300);
   await owner.shows(/^Key dkd.*not usable yet: open laptop to finish/);
   const phone = await sitAt("phone", false);
   await phone.hears(/have recovered the account/);
