@@ -49,8 +49,8 @@ export function epochsOf(
 }
 
 /**
- * Like `epochsOf`, for an option that deletes data or lets a recovery through. It refuses a number,
- * which may be meant in days or milliseconds.
+ * Like `epochsOf`, for an option that deletes data, lets a recovery through or ends a credential. It
+ * refuses a number, which may be meant in days or milliseconds.
  * @throws ProtocolError `InvalidInput`
  */
 export function epochsOfDuration(...given: Parameters<typeof epochsOf>): number {

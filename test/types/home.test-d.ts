@@ -25,6 +25,8 @@ home.start(checkout, { ...order, expires: "1h" });
 home.handle(checkout, () => ({ inputs: order.inputs }), { with: ["contact", "guardian"] });
 expectError(home.handle(checkout, () => ({ inputs: order.inputs }), { with: ["contacts"] }));
 expectError(Home.open({ ...place, retention: "3 months" }));
+expectError(home.issueTicket({ lifetime: 3_600_000 }));
+expectError(home.invite("device", { lifetime: 3_600_000 }));
 expectError(home.lock("backup", { lease: "600" }));
 expectError(home.lock("backup", { lease: "1.5h" }));
 expectError(home.start(checkout, { ...order, expires: "soon" }));

@@ -14,7 +14,7 @@ import type { VotingKey } from "../../../runtime/crypto/voting-key.ts";
 import { changedByHand } from "../../../runtime/membership/by-hand.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
 import { quotedReason } from "../../../runtime/membership/proposal-notes.ts";
-import { epochsOf } from "../../../runtime/time/durations.ts";
+import { epochsOfDuration } from "../../../runtime/time/durations.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import { voterIds } from "../account/calls.ts";
@@ -24,7 +24,6 @@ import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, InviteContext } from "../network/invitation.ts";
 import { devicesAhead, leftBehindError } from "./left-behind.ts";
 import type { DeviceContext } from "../context/device-context.ts";
-import { DAY } from "../folder/options.ts";
 import { relayAccess } from "../folder/platform.ts";
 import {
   hasReadRelay,
@@ -37,11 +36,8 @@ import { requireNames } from "../account/sharing.ts";
 
 /** Options of `Home.invite` and `Home.recover`. @tier everyday */
 export interface InviteOptions {
-  /**
-   * Time until the code expires, and with it a join that still awaits approval: a duration such as `"1h"`, or a number
-   * of epochs. Defaults to 259,200 epochs, three days on the default clock.
-   */
-  readonly lifetime?: number | Duration;
+  /** Time until the code expires, and with it a join that still awaits approval, such as `"1h"`. Three days by default. */
+  readonly lifetime?: Duration;
   /** Withdraws the invitation. For `recover`, it also cancels the recovery. */
   readonly signal?: AbortSignal;
 }
@@ -250,11 +246,11 @@ export class DeviceInvitations {
    * code, and must make it a member or throw.
    */
   async #createInvitation(
-    { lifetime = 3 * DAY, signal }: InviteOptions,
+    { lifetime = "3d", signal }: InviteOptions,
     admit: InviteContext["admit"],
   ): Promise<DeviceInvitation> {
     const open = this.#open;
-    const epochs = epochsOf("lifetime", lifetime, open.time);
+    const epochs = epochsOfDuration("lifetime", lifetime, open.time);
     const { device, ledger, time, relay, options, storage } = open;
     if (relay === undefined)
       throw open.error(

@@ -10,7 +10,7 @@ import { concatBytes, equalBytes, labelled } from "../../../../runtime/crypto/ha
 import type { PresenceTicket } from "../../../../runtime/index.ts";
 import { factEvent, factsIn } from "../../../../runtime/membership/propose.ts";
 import { requireAdmitted } from "../../../../runtime/membership/cast-vote.ts";
-import { epochsOf } from "../../../../runtime/time/durations.ts";
+import { epochsOfDuration } from "../../../../runtime/time/durations.ts";
 import { Call, PEER_WAIT, otherVoters, requireCallable, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
@@ -20,8 +20,8 @@ import { ON_MEMBERS } from "../follow-up.ts";
 
 /** Options of `Home.issueTicket`. @tier everyday */
 export interface TicketOptions extends CallOptions {
-  /** Time until the ticket expires: a duration such as `"1h"`, or a number of epochs. 3,600 epochs by default. */
-  readonly lifetime?: number | Duration;
+  /** Time until the ticket expires, such as `"10m"`. One hour by default. */
+  readonly lifetime?: Duration;
 }
 
 const VERSION = 2;
@@ -64,9 +64,9 @@ export class Tickets {
    */
   async issue(options: TicketOptions = {}): Promise<Uint8Array> {
     const { ledger, device, time } = this.#context;
-    const { lifetime = 3600 } = options;
+    const { lifetime = "1h" } = options;
     requireCallable(this.#context, "issuing a ticket", options, ["voter", "left-behind"]);
-    const expires = time.epoch() + epochsOf("lifetime", lifetime, time);
+    const expires = time.epoch() + epochsOfDuration("lifetime", lifetime, time);
     const ticket = concatBytes(Uint8Array.of(VERSION), device.random(32));
     const issued = factsIn(ledger, "CachePresenceTicket", device.id);
     const payload = {

@@ -86,7 +86,7 @@ it("links two accounts for all their devices, once per offer", async () => {
 });
 
 it("says why a ticket is refused", async () => {
-  const issue = (): Promise<Uint8Array> => world.run(on("phone").issueTicket({ lifetime: 20 }));
+  const issue = (): Promise<Uint8Array> => world.run(on("phone").issueTicket({ lifetime: "20s" }));
   const check = (ticket: Uint8Array): Promise<unknown> => world.run(on("bob").checkTicket(ticket));
   const [first, second] = [await issue(), await issue()];
   expect(await check(second)).toMatchObject({ device: "phone" });

@@ -28,9 +28,12 @@ it.each([
   const calls = [
     async () => (await home.lock("backup", { lease: given })).until,
     async () => (await home.count("bills", { lifetime: given })).expires,
-    async () => (await home.checkTicket(await home.issueTicket({ lifetime: given }))).expires,
-    async () => (await home.invite("device", { lifetime: given })).expires,
   ];
+  if (typeof given === "string")
+    calls.push(
+      async () => (await home.checkTicket(await home.issueTicket({ lifetime: given }))).expires,
+      async () => (await home.invite("device", { lifetime: given })).expires,
+    );
   for (const call of calls) {
     const end = now() + epochs;
     expect(await w.run(call())).toBe(end);
@@ -114,7 +117,13 @@ it("names the option of an invalid duration, and writes nothing", async () => {
     ] as const;
   const lengths = [-1, 0, 1.5, Number.NaN, true, {}].flatMap((value) => calls(value).slice(0, 4));
   const outOfRange = [calls("4d")[0], calls("13d")[1], calls("3s")[0], calls(3)[0]];
-  for (const [option, method, ...args] of [...INVALID.flatMap(calls), ...lengths, ...outOfRange])
+  const unitless = calls(3_600_000).slice(2, 6);
+  for (const [option, method, ...args] of [
+    ...INVALID.flatMap(calls),
+    ...lengths,
+    ...outOfRange,
+    ...unitless,
+  ])
     await expect(
       w.run((async (): Promise<unknown> => Reflect.apply(home[method], home, args))()),
     ).rejects.toMatchObject({

@@ -7,7 +7,7 @@ it("tells a joining device why its code or name does not work", async () => {
   const laptop = await world.account(["laptop"]);
   const join = (code: string, id = "phone"): Promise<void> =>
     world.run(world.join("new", code, id), 1);
-  const expired = await laptop.invite("device", { lifetime: HOUR });
+  const expired = await laptop.invite("device", { lifetime: "1h" });
   await expect(world.run(expired.joined, HOUR)).rejects.toThrow(/has expired/);
   await expect(join(expired.code)).rejects.toThrow(/has expired/);
   const withdrawn = await laptop.invite();

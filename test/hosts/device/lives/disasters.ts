@@ -151,7 +151,7 @@ function loseAll({ isInTurns = false, wipeRate = 0.25 } = {}): Plan {
       const ticket =
         on === undefined
           ? undefined
-          : await life.world.run(life.home(on).issueTicket({ lifetime: 5000 * DAY }));
+          : await life.world.run(life.home(on).issueTicket({ lifetime: "5000d" }));
       await strike(life, gone, prospect.isPromised ? wipeRate : 0);
       await recover(life, { prospect, gone, ...(isInTurns && { attendance: "in turns" }) });
       if (ticket !== undefined)

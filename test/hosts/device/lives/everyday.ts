@@ -129,7 +129,7 @@ async function lock(life: Life, id: string): Promise<void> {
 
 async function tickets(life: Life, on: string): Promise<void> {
   // It must outlast the difference between two clocks.
-  const lifetime = 2 * HOUR;
+  const lifetime = "2h";
   const ticket = await call(life, {
     on,
     what: "issueTicket",
