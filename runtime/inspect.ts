@@ -31,6 +31,8 @@ export interface LedgerAccess {
    * adopted roster in the ledger itself.
    */
   readonly roster?: AccountRoster | undefined;
+  /** The secrets that decrypt its sessions. */
+  readonly wrappingSecrets?: readonly Uint8Array[] | undefined;
 }
 
 /**
@@ -83,7 +85,8 @@ export function readWith(folder: string, files: Files, access: LedgerAccess) {
  * caller's roster, if it is for the same account, overrides the one in the folder. `found` reports
  * the events that were read, recovered and lost.
  */
-function loadFolder(folder: string, files: Files, { keys, roster: saved }: LedgerAccess) {
+function loadFolder(folder: string, files: Files, access: LedgerAccess) {
+  const { keys, roster: saved, wrappingSecrets = [] } = access;
   return withStorageError(folder, () => {
     const codec = new RecordCodec(keys);
     const read = readFolder(files, folder, codec);
@@ -95,6 +98,7 @@ function loadFolder(folder: string, files: Files, { keys, roster: saved }: Ledge
     archive.checkpoint();
     const loaded = loadLedger({ folder, contents: read, archive, roster });
     const ledger: MemoryLedger = loaded.ledger;
+    ledger.sessionKeys.add(wrappingSecrets);
     const contents: FolderContents = { ...read, problems: [...read.problems, ...archive.problems] };
     return { ledger, contents, device, found: loaded.found };
   });

@@ -10,6 +10,7 @@ import {
   progressStep,
   computedStep,
   isComputedStep,
+  KEY_STEP,
 } from "../../runtime/event/computed.ts";
 import { isRulingOf, wonStep } from "../../runtime/event/race.ts";
 import { openedStep, recordStep } from "../../runtime/event/record.ts";
@@ -206,6 +207,7 @@ function describeRuntimeRecord(
   )
     return { kind: "did", text: "begins", more: "the server has opened the session" };
   if (step === openedStep) return { kind: "did", text: "opens the session" };
+  if (step === KEY_STEP) return { kind: "did", text: "stores the session's key" };
   if (isClockStep(step)) return { kind: "did", text: "keeps track of commit points" };
   const summed = roleOfSummary(step);
   if (summed !== undefined && step === callsStep(summed))

@@ -7,6 +7,7 @@ import { readEvents } from "../../hosts/wire/ledger.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
 import { readRecord } from "../../runtime/event/record.ts";
 import type { Receipt, ReceiptEvent, ReceiptFault } from "../../runtime/index.ts";
+import { decryptWith } from "../../runtime/receipt/keys.ts";
 import { isServed, serverSignatures } from "../output/served-parties.ts";
 import { diagramOfDevices, diagramOfServedRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
@@ -82,7 +83,8 @@ export function startOf({ events }: Receipt): number {
  * events.
  */
 function sceneOf(receipt: Receipt, steps: readonly ShownStep[], userOf?: UserNames): SignedScene {
-  const signed = readEvents(receipt.proof.events.map((hex) => fromHex(hex)));
+  const { proof } = receipt;
+  const signed = decryptWith(readEvents(proof.events.map((hex) => fromHex(hex))), proof.keys);
   const records = new Map(signed.map((event) => [event.hash, readRecord(event)]));
   const opening = [...records.values()]
     .filter((record) => record.kind === "opened")

@@ -1,12 +1,12 @@
 /**
- * Loads two things that a command needs to read a ledger, from the key store beside it: the keys
- * that decrypt the ledger, if it has a passphrase (taken from `AURA_PASSPHRASE`), and the *roster*,
- * the account's id and membership.
+ * Loads what a command needs to read a ledger, from the key store beside it: the keys that decrypt
+ * the ledger, if it has a passphrase (taken from `AURA_PASSPHRASE`), those of its sessions, and the
+ * *roster*, the account's id and membership.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { KeyStore } from "../../hosts/device/disk/key-store.ts";
-import { keysFolder, unlock } from "../../hosts/device/disk/ledger-readers.ts";
+import { keysFolder, secretsBeside, unlock } from "../../hosts/device/disk/ledger-readers.ts";
 import { isKeyChangeCommitted } from "../../hosts/device/disk/vault-key.ts";
 import { readAccount } from "../../hosts/device/folder/folder.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
@@ -15,7 +15,8 @@ import { nodeFiles } from "../../runtime/platform/node-files.ts";
 
 export function accessToLedger(ledger: string): LedgerAccess {
   const { store, keys } = unlock(ledger, {});
-  return { keys, roster: savedRoster(store, keysFolder(ledger)) };
+  const wrappingSecrets = secretsBeside(ledger, store);
+  return { keys, wrappingSecrets, roster: savedRoster(store, keysFolder(ledger)) };
 }
 
 /**

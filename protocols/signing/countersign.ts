@@ -12,6 +12,7 @@ import type { Verdict } from "../../dsl/index.ts";
 import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
 import { groupEventBytes } from "../../runtime/event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../runtime/event/group-signed.ts";
+import { isEncrypted } from "../../runtime/event/origin-keys.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import { fits } from "../../runtime/schema.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
@@ -154,11 +155,13 @@ class Countersigner implements Group {
     const [first = event] = askedBefore(ledger, event).values();
     const reliable = signers.filter((one) => (this.#avoidedUntil.get(one) ?? 0) <= time.epoch());
     const asked = reliable.length < shared.threshold ? signers : reliable;
+    // The signing session's params hold the event's payload.
+    const terms = { judge, isEncrypted: isEncrypted(session.origin) };
     try {
-      return await this.#runSigningSession(first, asked, key, signal, judge);
+      return await this.#runSigningSession(first, asked, key, signal, terms);
     } catch (error) {
       if (signal.aborted || asked.length === signers.length) throw error;
-      return this.#runSigningSession(first, signers, key, signal, judge);
+      return this.#runSigningSession(first, signers, key, signal, terms);
     }
   }
 
@@ -171,7 +174,7 @@ class Countersigner implements Group {
     asked: readonly string[],
     key: KeyShare,
     signal: AbortSignal,
-    judge: string | undefined,
+    { judge, ...privacy }: { readonly judge: string | undefined; readonly isEncrypted: boolean },
   ): Promise<GroupSigned> {
     const { publicPackage: shared } = key;
     const signer = judge === undefined || asked.includes(judge) ? asked : [...asked, judge];
@@ -179,7 +182,7 @@ class Countersigner implements Group {
     const event = { session, step, iteration, type, payload };
     const params = { ...aboutKey(shared), attempts: attemptsOf(shared, signer), event };
     const participants = { coordinator, signer };
-    const run = this.#agent.start(eventSigning, { participants, params, inputs });
+    const run = this.#agent.start(eventSigning, { participants, params, inputs, ...privacy });
     forgetNonces(inputs.nonces, run);
     const cancel = (): void => run.cancel();
     signal.addEventListener("abort", cancel);

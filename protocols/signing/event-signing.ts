@@ -37,6 +37,8 @@ export const eventSigning = Object.freeze({
   ...signing,
   name,
   params,
+  /** Its session is encrypted if that of the event is. */
+  carriesPayloads: true,
   scripts: {
     coordinator: { ...signingScripts.coordinator, protocol: name },
     signer: { ...signingScripts.signer, protocol: name },

@@ -5,6 +5,7 @@
  */
 import type { Blame } from "../../dsl/errors/errors.ts";
 import type { Participants } from "../../dsl/model/role.ts";
+import { holdsReasons } from "../event/encrypted.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readRecord } from "../event/record.ts";
 import type { SessionRecord } from "../event/record.ts";
@@ -46,6 +47,8 @@ export interface SessionState {
   readonly reason?: string;
   readonly blamed: readonly Blame[];
 }
+
+type Decrypt = (event: SignedEvent) => SignedEvent;
 
 interface Recorded {
   readonly event: SignedEvent;
@@ -100,12 +103,22 @@ export class SessionBook {
     return this.#cached?.state;
   }
 
-  #findAt(epoch: number): SessionState | undefined {
+  /** Like `at`, with the reasons of an encrypted session in plaintext if they can be read. */
+  decryptedAt(epoch: number, decrypt: Decrypt): SessionState | undefined {
+    const stored = this.at(epoch);
+    if (stored?.blamed.some(holdsReasons) !== true) return stored;
+    const state = this.#findAt(epoch, decrypt) ?? stored;
+    return Object.freeze({ ...state, blamed: state.blamed.filter((each) => !holdsReasons(each)) });
+  }
+
+  #findAt(epoch: number, decrypt: Decrypt = (event) => event): SessionState | undefined {
     const records = [...this.#records.values()];
     const [opened] = records.flatMap(({ record }) => (record.kind === "opened" ? [record] : []));
     if (opened === undefined) return undefined;
     const { protocol, participants, expires } = opened.session;
-    const endings = records.filter(({ record }) => isEnding(record)).map(({ event }) => event);
+    const endings = records
+      .filter(({ record }) => isEnding(record))
+      .map(({ event }) => decrypt(event));
     const outcome = sessionOutcome(endings, castOf(opened.session), () => true);
     const ended = outcome.status === "open" ? { by: [], blamed: [] } : outcome;
     return Object.freeze({

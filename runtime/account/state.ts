@@ -122,6 +122,8 @@ export class AccountState implements AccountView {
   readonly #hashes = new Map<string, string>();
 
   readonly #archived: ArchivedSessions | undefined;
+  /** Decrypts an event of a session. The state's hash does not depend on it. */
+  decrypt = (event: SignedEvent): SignedEvent => event;
 
   constructor(roster: AccountRoster, archived?: ArchivedSessions) {
     this.#archived = archived;
@@ -177,7 +179,7 @@ export class AccountState implements AccountView {
   }
 
   session(id: string): SessionState | undefined {
-    return this.#bookOf(id)?.at(this.epoch);
+    return this.#bookOf(id)?.decryptedAt(this.epoch, this.decrypt);
   }
 
   sessions(): readonly SessionState[] {

@@ -9,8 +9,11 @@
 import * as v from "valibot";
 import { event } from "../../dsl/model/event.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
+import { keyedHash } from "../crypto/siv.ts";
 import { canonicalText } from "../value/canonical.ts";
 import { byName } from "./by-name.ts";
+import { keyOf } from "./origin-keys.ts";
+import type { SessionOrigin } from "./origin-keys.ts";
 
 /**
  * The length in hex digits of the first part of a computed value's hash, which covers the value's
@@ -45,6 +48,9 @@ export function computedStep(step: string): string {
   return `computed.${step}`;
 }
 
+/** The step of the `SessionComputed` record that carries an encrypted session's secret: see `key-record.ts`. */
+export const KEY_STEP = "computed.session-key";
+
 /**
  * Returns the step name of the `SessionComputed` record that counts a role's completed calls of
  * other protocols. Its `hashes` field holds no hashes, but maps each call's label to a decimal
@@ -66,9 +72,12 @@ export function progressStep(role: string): string {
  * Returns the step name of the `SessionComputed` record in which a device commits to the epoch that
  * the date `name` has for these inputs. A device that later computes another epoch, as after a move
  * to another time zone, writes a second record in iteration 1.
+ * @param origin the session's. Its key, if it has one, keeps the step from confirming a guess of the inputs
  */
-export function dateStep(name: string, inputs: object): string {
-  const hash = labelled("aura/session/date/v1", name, canonicalText(inputs));
+export function dateStep(name: string, inputs: object, origin?: SessionOrigin): string {
+  const parts = ["aura/session/date/v1", name, canonicalText(inputs)] as const;
+  const key = keyOf(origin);
+  const hash = key === undefined ? labelled(...parts) : keyedHash(key, ...parts);
   return computedStep(`until.${toHex(hash).slice(0, TEXT_DIGITS)}`);
 }
 

@@ -5,6 +5,7 @@
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { byName } from "./by-name.ts";
+import { KEY_STEP } from "./computed.ts";
 import { event } from "../../dsl/model/event.ts";
 import type { AnyEvent } from "../../dsl/model/event.ts";
 import type { Blame } from "../../dsl/errors/errors.ts";
@@ -77,6 +78,11 @@ const StartCooldown = event(
 /** The step of a session's opening records. */
 export const openedStep = "opened";
 
+/** Whether the step only opens a session, and so does not show that its author has begun a role. */
+export function isOpeningStep(step: string): boolean {
+  return step === openedStep || step === KEY_STEP;
+}
+
 /**
  * Returns the step of a role's completion record. It cannot collide with a choreography's labels,
  * which start with a capital.
@@ -114,7 +120,7 @@ export function blamesOf(payload: unknown): readonly Blame[] {
   return v.is(blaming, payload) ? payload.blamed : [];
 }
 
-const MAX_REASON_LENGTH = 200;
+export const MAX_REASON_LENGTH = 200;
 const MAX_BLAMED = 64;
 
 /** Cuts a text to the length that a record allows. Cutting may split a surrogate pair, which has no encoding. */

@@ -11,8 +11,12 @@ import { readCbor } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { byName } from "./by-name.ts";
 import { detached } from "./detached.ts";
+import { ORIGIN_LIMITS, plaintextOf } from "./origin-keys.ts";
+import type { SessionOrigin } from "./origin-keys.ts";
 import { unpackNonce } from "./pinned-keys.ts";
 import type { PinnedKeys } from "./pinned-keys.ts";
+
+export type { SessionOrigin };
 
 /** The devices that play `role`. */
 export function membersOf(participants: Participants, role: string): readonly string[] {
@@ -37,7 +41,7 @@ export interface Session extends PinnedKeys {
   readonly protocol: string;
   /** Digest of the choreography. */
   readonly digest: string;
-  /** Public parameters, as their schema has parsed them. */
+  /** The parameters, as their schema has parsed them. */
   readonly params: unknown;
   readonly participants: Participants;
   /** The first epoch in which the session has expired. Absent if it never expires. */
@@ -104,16 +108,6 @@ export function castOf(
 }
 
 /**
- * The canonical encoding of the values that define a session. Its hash is the session id. `kind` is
- * `opened` for a top-level session, and `called` for a nested one.
- * @tier advanced
- */
-export interface SessionOrigin {
-  readonly kind: "opened" | "called";
-  readonly bytes: Uint8Array;
-}
-
-/**
  * The text that the ledger shows instead of a nested session's params, if those derive from an
  * encrypted value.
  */
@@ -174,7 +168,6 @@ const originShapes = Object.freeze({
     segment: v.optional(v.array(v.array(text))),
   }),
 });
-const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });
 
 /**
  * A session decoded from its origin, the payload of its opening event. Its params have not been
@@ -208,7 +201,7 @@ export function sentParams({ origin }: Pick<Session, "origin">): unknown {
 
 /** Returns the nonce of a top-level session, or `undefined` for a nested one. */
 export function nonceOf(origin: SessionOrigin): Uint8Array | undefined {
-  const reading = origin.kind === "opened" ? readCbor(origin.bytes, limits) : undefined;
+  const reading = origin.kind === "opened" ? readCbor(origin.bytes, ORIGIN_LIMITS) : undefined;
   return reading?.ok === true && v.is(originShapes.opened, reading.value)
     ? unpackNonce(reading.value.nonce).nonce
     : undefined;
@@ -216,12 +209,13 @@ export function nonceOf(origin: SessionOrigin): Uint8Array | undefined {
 
 /** Decodes and hashes an origin. The result is `undefined` if its bytes make no session. */
 export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
-  const reading = readCbor(origin.bytes, limits);
+  const reading = readCbor(origin.bytes, ORIGIN_LIMITS);
   if (!reading.ok) return undefined;
   const parsed = v.safeParse(originShapes[origin.kind], reading.value);
   if (!parsed.success) return undefined;
-  const { protocol, digest } = parsed.output;
-  const params = detached(fromWire(parsed.output.params));
+  const { protocol } = parsed.output;
+  const { digest, params: wire } = plaintextOf(origin) ?? parsed.output;
+  const params = detached(fromWire(wire));
   const participants = freezeParticipants(parsed.output.cast);
   const { expires, pace, epochMs, sealingKeys, groupKey } = {
     expires: undefined,
@@ -256,7 +250,7 @@ export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
 
 /** Returns the id of the session that called this one, or `undefined` for a top-level session. */
 export function callerOf({ kind, bytes }: SessionOrigin): string | undefined {
-  const reading = readCbor(bytes, limits);
+  const reading = readCbor(bytes, ORIGIN_LIMITS);
   if (kind !== "called" || !reading.ok) return undefined;
   const parsed = v.safeParse(originShapes.called, reading.value);
   return parsed.success ? parsed.output.parent : undefined;
@@ -276,7 +270,7 @@ export function callSiteOf(
 ):
   | { readonly parent: string; readonly label: string; readonly iteration?: number | undefined }
   | undefined {
-  const reading = origin.kind === "called" ? readCbor(origin.bytes, limits) : undefined;
+  const reading = origin.kind === "called" ? readCbor(origin.bytes, ORIGIN_LIMITS) : undefined;
   return reading?.ok === true && v.is(originShapes.called, reading.value)
     ? reading.value
     : undefined;

@@ -8,6 +8,7 @@ import type { Admission } from "./admission.ts";
 import type { EventFilter } from "./filter.ts";
 import type { Quarantined } from "./quarantine.ts";
 import type { Fork, Slot } from "./session-index.ts";
+import type { SessionKeys } from "./session-keys.ts";
 import type { EventListener, Scope } from "./topics.ts";
 import type { SessionState } from "../account/sessions.ts";
 
@@ -27,6 +28,8 @@ export interface Ledger {
   readonly epoch: number;
   /** @internal True if no member needs to advertise its format, as when all run in this process. */
   readonly assumesCurrentFormat?: boolean;
+  /** @internal The keys with which it decrypts the payloads of the events that it returns. */
+  readonly sessionKeys?: SessionKeys;
   /**
    * Appends the bytes of a signed event if they pass admission. Invalid input is reported in the
    * result, not thrown.

@@ -16,6 +16,7 @@ import { type EventFilter, checkFilter } from "./filter.ts";
 import type { HashTree } from "./hash-tree.ts";
 import type { Ledger } from "./ledger.ts";
 import type { QuarantineReason, Quarantined } from "./quarantine.ts";
+import { SessionKeys } from "./session-keys.ts";
 import type { ClosedSession } from "./snapshot.ts";
 import { type Change, type EventListener, EventTopics, type Scope } from "./topics.ts";
 import { notStoredError } from "./unstored.ts";
@@ -50,6 +51,10 @@ export interface WriteGuard {
 export class MemoryLedger implements Ledger {
   /** @internal */
   syncDeferred: (() => void) | undefined;
+  /** @internal */
+  readonly sessionKeys: SessionKeys = new SessionKeys((session, step) =>
+    this.index.session(session).select({ session, step }),
+  );
   protected readonly index: EventIndex;
   #guard: WriteGuard | undefined;
   #assumesCurrentFormat = false;
@@ -66,6 +71,7 @@ export class MemoryLedger implements Ledger {
   /** @param store persists admitted events. Without it, they exist only in memory */
   constructor(roster: AccountRoster, store?: WriteEvents) {
     this.index = new EventIndex(roster);
+    this.index.state.decrypt = this.sessionKeys.decrypt;
     this.#store = store;
   }
 
@@ -202,7 +208,8 @@ export class MemoryLedger implements Ledger {
   }
 
   get(hash: string): SignedEvent | undefined {
-    return this.index.get(hash);
+    const event = this.index.get(hash);
+    return event && this.sessionKeys.decrypt(event);
   }
 
   /** Like `get`, but also finds events that their session's snapshot does not cover. */
@@ -212,12 +219,12 @@ export class MemoryLedger implements Ledger {
 
   events(filter: EventFilter): readonly SignedEvent[] {
     checkFilter(filter);
-    return this.index.sessionFor(filter).select(filter);
+    return this.index.sessionFor(filter).select(filter, this.sessionKeys.decrypt);
   }
 
   /** @internal Like `events`, but omits archived notes and account events, such as superseded lock votes. */
   recentEvents(filter: EventFilter): readonly SignedEvent[] {
-    return this.index.session(filter.session).select(filter);
+    return this.index.session(filter.session).select(filter, this.sessionKeys.decrypt);
   }
 
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[] {
@@ -353,7 +360,8 @@ export class MemoryLedger implements Ledger {
 
   /** Notifies the subscribers, in the order of the changes. */
   protected publish(changes: readonly Change[]): void {
-    this.#topics.publish(changes);
+    const { decrypt } = this.sessionKeys;
+    this.#topics.publish(changes.map(({ kind, event }) => ({ kind, event: decrypt(event) })));
   }
 
   /** Stores new events. If the write fails, undoes their admission and throws a `Storage` error. */

@@ -67,9 +67,16 @@ export class SessionIndex {
     this.#builtTables?.remove(event);
   }
 
-  /** The events that pass the filter: in causal order, then by hash. */
-  select(filter: EventFilter): Events {
-    const found = this.candidates(filter).filter((event) => matches(filter, event));
+  /**
+   * The events that pass the filter: in causal order, then by hash.
+   * @param read gives the form in which an event is tested and returned
+   */
+  select(filter: EventFilter, read?: (event: SignedEvent) => SignedEvent): Events {
+    const found: SignedEvent[] = [];
+    for (const stored of this.candidates(filter)) {
+      const event = read?.(stored) ?? stored;
+      if (matches(filter, event)) found.push(event);
+    }
     return found.length < 2 ? found : this.ordered(found);
   }
 

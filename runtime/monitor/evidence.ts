@@ -6,10 +6,12 @@
  */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { encode, readCbor } from "../value/cbor.ts";
 import type { CborFault } from "../value/cbor.ts";
 import { EVENT_LIMITS } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
+import { keyOf } from "../event/origin-keys.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { Session, SessionOrigin } from "../event/session.ts";
 import type { ScriptsByRole } from "./local-types.ts";
@@ -53,6 +55,8 @@ interface Disorder {
   readonly kind: "order";
   readonly code: Rule;
   readonly origin: SessionOrigin;
+  /** The session's key, if it is encrypted. */
+  readonly key?: Uint8Array | undefined;
   readonly event: Uint8Array;
   readonly past: readonly Uint8Array[];
 }
@@ -74,6 +78,7 @@ const shape: v.GenericSchema<unknown, Evidence> = v.variant("kind", [
       kind: v.picklist(["opened", "called"]),
       bytes: anyBytes,
     }),
+    key: v.optional(bytes),
     event: bytes,
     past: v.array(bytes),
   }),
@@ -145,7 +150,9 @@ export function evidenceOn(
     if (past.length > LONG_PAST) proved.add(fault);
     const { origin } = session;
     const said = { event: event.bytes, past: past.map((each) => each.bytes) };
-    return [{ version: 1, kind: "order", code, origin, ...said }];
+    return [
+      { version: 1, kind: "order", code, origin, ...present({ key: keyOf(origin) }), ...said },
+    ];
   });
   return [...pairs, ...orders];
 }

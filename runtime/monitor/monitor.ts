@@ -64,7 +64,8 @@ export interface MonitorOptions {
   readonly session: Pick<
     Session,
     "id" | "participants" | "params" | "groupKey" | "segment" | "keys"
-  >;
+  > &
+    Partial<Pick<Session, "origin">>;
   /** The scripts of all roles. Events of a role whose script is missing are not checked. */
   readonly scripts: ScriptsByRole;
   /** Looks up an event by hash. */
@@ -290,14 +291,14 @@ export class SessionMonitor {
     seen: Seen,
     own: AuthorEntry,
   ): { readonly result: ProgressByRole | Breach; readonly waived?: ComputedDate | undefined } {
-    const { scripts, get } = this.#options;
+    const { session, scripts, get } = this.#options;
     const view = (): SeenWorld => this.#viewOfPast(event.author, seen);
     const strict = this.#advanceAuthor(event, before, { own, view });
     if (!("code" in strict) || !Object.values(scripts).some(({ dates }) => dates))
       return { result: strict };
     const waived: ComputedDate[] = [];
     const waives = (date: ComputedDate): boolean =>
-      !hasCommittedTo(date, own, get) && waived.push(date) > 0;
+      !hasCommittedTo(date, own, get, session.origin) && waived.push(date) > 0;
     const lenient = this.#advanceAuthor(event, before, {
       own,
       view: () => ({ ...view(), waives }),

@@ -41,8 +41,9 @@ export function hasCommittedTo(
   { name, inputs, epoch }: ComputedDate,
   { point }: AuthorEntry,
   get: AuthorContext["get"],
+  origin: Session["origin"] | undefined,
 ): boolean {
-  const step = dateStep(name, inputs);
+  const step = dateStep(name, inputs, origin);
   const [first = "", second] = [0, 1].map((iteration) => inSlot(point, slotKey(step, iteration)));
   return second === undefined && committedEpoch(get(first)?.payload) === epoch;
 }

@@ -3,6 +3,8 @@ import { isBytes } from "../../dsl/support/built-ins.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import type { CborFault } from "../value/cbor.ts";
 import { type SignedEvent, unsignedBytes } from "../event/envelope.ts";
+import { decryptEvent } from "../event/encrypted.ts";
+import { decryptOrigin, lacksKey } from "../event/origin-keys.ts";
 import { MemoryLedger } from "../ledger/memory.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { WITHHELD_PARAMS, readOrigin } from "../event/session.ts";
@@ -95,7 +97,11 @@ function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdic
  * Verifies that an event breaks the claimed rule, by running the monitor on it and its causal past.
  */
 function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceVerdict {
-  const session = readOrigin(order.origin);
+  const { key } = order;
+  const origin = key === undefined ? order.origin : decryptOrigin(order.origin, { key });
+  if (origin === undefined || lacksKey(origin))
+    return refused("WrongSession", "it lacks the key of its session");
+  const session = readOrigin(origin);
   if (session === undefined) return refused("WrongSession", "its session origin is invalid");
   const hasMatchingScripts = Object.keys(session.participants).every((role) => {
     const script = Object.hasOwn(scripts, role) ? scripts[role] : undefined;
@@ -105,21 +111,23 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   if (!hasMatchingScripts) return refused("NoScripts", `of ${session.protocol}, ${session.digest}`);
   const { ledger, admitted, refusal } = admit([...order.past, order.event], roster);
   if (refusal !== undefined) return refusal;
-  const event = admitted.at(-1);
+  const events = new Map(admitted.map((each) => [each.hash, decryptEvent(each, origin)]));
+  const get = (hash: string): SignedEvent | undefined => ledger.get(hash) && events.get(hash);
+  const event = events.get(admitted.at(-1)?.hash ?? "");
   if (event === undefined || admitted.some((each) => each.session !== session.id)) {
     return refused("WrongSession", "an event belongs to a different session");
   }
-  const past = pastOf(event, (hash) => ledger.get(hash));
+  const past = pastOf(event, get);
   if (past === undefined) return refused("Incomplete", "the event's causal past is incomplete");
   if (past.length !== order.past.length || past.includes(event)) {
     return refused("Irrelevant", "it contains duplicates or events outside the causal past");
   }
   const lacksParams = order.origin.kind === "called" && session.params === WITHHELD_PARAMS;
   const monitor = new SessionMonitor({
-    session: withParsedParams({ ...session, origin: order.origin }, Object.values(scripts)[0]),
+    session: withParsedParams({ ...session, origin }, Object.values(scripts)[0]),
     scripts,
     lacksParams,
-    get: (hash) => ledger.get(hash),
+    get,
   });
   const verdict = monitor.judge(event);
   if (verdict.status !== "violates") return refused("NoFault", "the event breaks no rule");

@@ -5,10 +5,10 @@
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
+import { encodeOrigin, secretOf } from "../event/origin-keys.ts";
 import { inheritedKeys } from "../event/pinned-keys.ts";
 import { idOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
-import { encode } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHeader } from "./params.ts";
@@ -82,8 +82,8 @@ export function childSessionFromWire(
     ...iterationField,
     ...groupKeyField,
   };
-  const originBytes = encode({ ...originFields, cast: participants });
-  const origin = Object.freeze({ kind: "called", bytes: originBytes } as const);
+  const secret = secretOf(parent.origin);
+  const origin = encodeOrigin("called", { ...originFields, cast: participants }, secret);
   const id = idOf(origin);
   // These settings are inherited without being hashed again, because the parent's id covers them.
   const inherited = present({ pace, epochMs, sealingKeys, groupKey });

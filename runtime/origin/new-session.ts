@@ -5,11 +5,11 @@ import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { detached } from "../event/detached.ts";
+import { encodeOrigin } from "../event/origin-keys.ts";
 import { packNonce } from "../event/pinned-keys.ts";
 import type { PinnedKeys } from "../event/pinned-keys.ts";
 import { idOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
-import { encode } from "../value/cbor.ts";
 import type { CborValue } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
@@ -49,9 +49,9 @@ export function openSession(spec: SessionSpec): Session {
   return openSessionFromWire(spec, paramsToWire(spec.script, spec.params));
 }
 
-/** Like {@link openSession}, with the params in their wire form. */
+/** Like {@link openSession}, with the params in their wire form. With a `secret`, the session is encrypted. */
 export function openSessionFromWire(
-  spec: Omit<SessionSpec, "params">,
+  spec: Omit<SessionSpec, "params"> & { readonly secret?: Uint8Array | undefined },
   wire: CborValue,
   parser?: Parser,
 ): Session {
@@ -76,8 +76,7 @@ export function openSessionFromWire(
     nonce: packNonce(nonce, spec),
     ...optionalFields,
   };
-  const binding = encode({ ...originFields, cast: participants });
-  const origin = Object.freeze({ kind: "opened", bytes: binding } as const);
+  const origin = encodeOrigin("opened", { ...originFields, cast: participants }, spec.secret);
   const { account } = roster;
   const id = idOf(origin);
   return Object.freeze({

@@ -52,6 +52,8 @@ export interface ScriptRules {
    * stored, and a session that fails names it.
    */
   readonly guardsActions: boolean;
+  /** Whether an account encrypts the script's top-level sessions. */
+  readonly isEncrypted: boolean;
 }
 
 const applicationRules: ScriptRules = {
@@ -64,6 +66,7 @@ const applicationRules: ScriptRules = {
   joinsCompleted: true,
   lendsShares: true,
   guardsActions: true,
+  isEncrypted: true,
 };
 
 /**
@@ -98,6 +101,7 @@ const builtInRules: ScriptRules = {
   joinsCompleted: false,
   lendsShares: false,
   guardsActions: false,
+  isEncrypted: false,
 };
 
 /**

@@ -13,6 +13,7 @@ import { isPlainObject } from "../value/plain.ts";
 import { withAbsences } from "./absences.ts";
 import { withExtent } from "./extent.ts";
 import { withFalseRoles } from "./false-roles.ts";
+import { ENCRYPTED_VERSION, decryptWith } from "./keys.ts";
 import { withMissingCalls } from "./missing-calls.ts";
 import { invalidReceipt, receiptOf } from "./receipt.ts";
 import type { Proof, Receipt } from "./receipt.ts";
@@ -25,8 +26,13 @@ import { inFormat1Wording } from "./format1-wording.ts";
 const hex = v.string();
 const withDoubts = v.object({ doubts: v.array(v.string()) });
 const shape = v.object({
-  version: v.picklist([1, 2]),
-  proof: v.object({ roster: hex, votes: v.array(hex), events: v.array(hex) }),
+  version: v.picklist([1, 2, ENCRYPTED_VERSION]),
+  proof: v.object({
+    roster: hex,
+    votes: v.array(hex),
+    events: v.array(hex),
+    keys: v.optional(v.record(hex, hex)),
+  }),
 });
 
 interface CheckOptions {
@@ -62,7 +68,7 @@ export function checkReceipt(text: string, { keys = {} }: CheckOptions = {}): Re
 export function upgradeReceipt(text: string, { keys = {} }: CheckOptions = {}): Receipt {
   const { receipt, proof } = verifyReceipt(text);
   requireKnownSigners(receipt, keys);
-  if (receipt.version === currentWording.version) return receipt;
+  if (receipt.version >= currentWording.version) return receipt;
   return withCheckWarnings(receiptOf(proof), proof.events);
 }
 
@@ -73,18 +79,20 @@ export function upgradeReceipt(text: string, { keys = {} }: CheckOptions = {}): 
 export function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
   const given = parsed(text);
   if (given === undefined && isPlainObject(text)) throw notTextError();
-  if (versionOf(given) > currentWording.version)
-    throw tooNewError(`format version ${versionOf(given)}`);
+  if (versionOf(given) > ENCRYPTED_VERSION) throw tooNewError(`format version ${versionOf(given)}`);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw invalidReceipt("the file is not a receipt of a supported version");
   // `JSON.parse` keeps the last of two equal keys, while a person reads the first.
   if (keyCount(text) !== keyCount(JSON.stringify(given)))
     throw invalidReceipt("it has a field twice");
-  const { roster, votes, events } = reading.output.proof;
+  const { roster, votes, events, keys } = reading.output.proof;
   const proof = {
     roster: decodeRosterHex(roster),
     votes: votes.map((one, at) => decodeEventHex(one, `vote ${at + 1}`)),
-    events: events.map((one, at) => decodeEventHex(one, `event ${at + 1}`)),
+    events: decryptWith(
+      events.map((one, at) => decodeEventHex(one, `event ${at + 1}`)),
+      keys,
+    ),
   };
   const isVersion1 = reading.output.version === 1;
   const rebuilt = receiptOf(proof, isVersion1 ? version1Wording : currentWording);

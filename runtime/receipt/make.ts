@@ -8,16 +8,17 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { recentSessions } from "../ledger/live.ts";
 import { creationEntry } from "./changes.ts";
 import { historyOf } from "./history.ts";
+import { isUnreadOpening } from "./keys.ts";
 import { devicesIn, receiptOf, receiptWith } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
 import { openedBy, treeOf } from "./sessions.ts";
 
 /**
  * Makes a receipt: a transcript of a session and its calls, with any faults and the proof that
- * `checkReceipt` verifies. It contains only data that all of the account's devices can read.
+ * `checkReceipt` verifies. It contains only data that the session's participants can read.
  * @param session the session id, in hex
- * @throws ProtocolError `InvalidInput` if the ledger never had the session, or has deleted its
- * events
+ * @throws ProtocolError `InvalidInput` if the ledger never had the session, has deleted its
+ * events, or cannot decrypt them
  * @tier advanced
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
@@ -51,14 +52,25 @@ function readSessionEvents(
     throw noReceipt("this ledger lacks its opening event", "Name another session");
   if (ledger.closed(session) !== undefined)
     throw noReceipt("its events were removed by compaction", "Ask a device that has them");
-  const events = [session, ...callsOf(ledger, session)].flatMap((id) =>
-    ledger.events({ session: id }),
-  );
+  const isUnread = (id: string): boolean =>
+    ledger.events({ session: id, step: openedStep }).some(isUnreadOpening);
+  if (isUnread(session))
+    throw noReceipt(
+      "it is encrypted, and this member lacks its key",
+      "Ask a participant, or a device of the account that has been online since. The ledger needs its device's keys folder beside it",
+    );
+  // A call that the session's secret does not decrypt is no call of it.
+  const calls = callsOf(ledger, session, isUnread);
+  const events = [session, ...calls].flatMap((id) => ledger.events({ session: id }));
   return { participants: state.participants, events };
 }
 
 /** The ids of the session's calls, to any depth, whose events the ledger still has. */
-function callsOf(ledger: Ledger, session: string): readonly string[] {
+function callsOf(
+  ledger: Ledger,
+  session: string,
+  isUnread: (id: string) => boolean,
+): readonly string[] {
   const openingsOf = (id: string) => ledger.events({ session: id, step: openedStep });
   const [root] = openedBy(openingsOf(session));
   if (root === undefined) return [];
@@ -71,7 +83,8 @@ function callsOf(ledger: Ledger, session: string): readonly string[] {
     )
     // A receipt must not depend on which of its sessions this replica has archived.
     .toSorted((a, b) => (a.session < b.session ? -1 : Number(a.session > b.session)));
-  return treeOf(root, openedBy(all))
+  const calls = treeOf(root, openedBy(all)).filter(({ id }) => id !== session && !isUnread(id));
+  return treeOf(root, calls)
     .slice(1)
     .map(({ id }) => id);
 }

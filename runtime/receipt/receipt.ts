@@ -25,6 +25,7 @@ import { faultsOf } from "./faults.ts";
 import type { ReceiptFault } from "./faults.ts";
 import { verifyHistory } from "./history.ts";
 import type { History } from "./history.ts";
+import { ENCRYPTED_VERSION, isUnreadOpening, keysIn } from "./keys.ts";
 import { inCausalOrder, openedBy, treeOf } from "./sessions.ts";
 import type { SessionInTree } from "./sessions.ts";
 import { currentWording } from "./wording.ts";
@@ -81,8 +82,8 @@ interface ReceiptCall extends Pick<
 
 /** The signed record of one session, as plain data. Anyone can verify it with `checkReceipt`. @tier everyday */
 export interface Receipt {
-  /** The version of the format. Releases up to 0.3 made version 1, which has other wording and no `calls`. */
-  readonly version: 1 | 2;
+  /** The version of the format. Releases up to 0.3 made version 1, which has other wording and no `calls`. Version 3 is that of an encrypted session. */
+  readonly version: 1 | 2 | 3;
   /** The account id: the hex hash of the account's first constitution. */
   readonly account: string;
   /** The account's membership changes, up to the one that includes these members. */
@@ -124,6 +125,8 @@ export interface Receipt {
     readonly roster: string;
     readonly votes: readonly string[];
     readonly events: readonly string[];
+    /** The keys of the session and its calls, by session id, if they are encrypted. They open no other session. */
+    readonly keys?: Readonly<Record<string, string>>;
   };
 }
 
@@ -161,6 +164,7 @@ export function receiptWith(
   // The session index would mistake a duplicate event for a fork by its author.
   if (new Set(events.map(({ hash }) => hash)).size < events.length)
     throw invalidReceipt("it contains a duplicate event");
+  if (events.some(isUnreadOpening)) throw invalidReceipt("it lacks the key of a session");
   const tree = sessionsIn(events);
   const ordered =
     tree.length > 1 ? inCausalOrder(events, tree) : buildIndex(events).ordered(events);
@@ -191,8 +195,9 @@ export function receiptWith(
   const unproved = devices.filter(
     (device) => memberOf(lastProvedConstitution, device) === undefined,
   );
+  const proof = encodeProof({ roster, votes, events: ordered });
   return {
-    version: wording.version,
+    version: proof.keys === undefined ? wording.version : ENCRYPTED_VERSION,
     account,
     history,
     members: members.map(toReceiptMember),
@@ -215,7 +220,7 @@ export function receiptWith(
       ...parts.flatMap((part) => doubtsOnPart(part, numbers, wording)),
     ],
     unproved,
-    proof: encodeProof({ roster, votes, events: ordered }),
+    proof,
   };
 }
 
@@ -224,6 +229,7 @@ function encodeProof({ roster, votes, events }: Proof): Receipt["proof"] {
     roster: toHex(encodeRoster(roster)),
     votes: votes.map(({ bytes }) => toHex(bytes)),
     events: events.map(({ bytes }) => toHex(bytes)),
+    ...present({ keys: keysIn(events) }),
   };
 }
 

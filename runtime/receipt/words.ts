@@ -2,7 +2,7 @@
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import { counted, printable } from "../event/show.ts";
 import { toHex } from "../crypto/hash.ts";
-import { isComputedPayload, isComputedStep } from "../event/computed.ts";
+import { KEY_STEP, isComputedPayload, isComputedStep } from "../event/computed.ts";
 import type { ComputedPayload } from "../event/computed.ts";
 import { CONTINUED } from "../event/continued.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -54,6 +54,7 @@ function coordinationInWords({ step, type, payload }: SignedEvent): string | und
 
 /** Describes a `SessionComputed` record. Its step tells which of that type's uses it has. */
 function computedInWords(step: string, { hashes }: ComputedPayload): string {
+  if (step === KEY_STEP) return "stores the session's key, encrypted";
   const [, subject = "", detail] = step.split(".");
   // Labels begin with a capital letter, and roles do not.
   if (/^[A-Z]/.test(subject))

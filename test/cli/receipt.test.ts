@@ -90,7 +90,7 @@ it("accepts that receipt with the device's key, and with no other", async () => 
 });
 
 it("gives a verdict for each file, and exits with the highest code", async () => {
-  writeFileSync(join(cwd, "new\u001B.json"), JSON.stringify({ version: 3 }));
+  writeFileSync(join(cwd, "new\u001B.json"), JSON.stringify({ version: 4 }));
   writeFileSync(join(cwd, "other.json"), JSON.stringify({ name: "x" }));
   const { code, said } = await aura(
     "--check",

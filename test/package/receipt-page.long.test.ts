@@ -86,7 +86,7 @@ it("gives each file its verdict, and keeps none for the next files", async () =>
   const files = {
     "<b>good.json": good,
     "empty.json": "",
-    "later.json": JSON.stringify({ ...JSON.parse(good), version: 3 }),
+    "later.json": JSON.stringify({ ...JSON.parse(good), version: 4 }),
     "old.json": readFileSync(oldReceipt, "utf8"),
   };
   expect(await shownFiles(files)).toEqual([

@@ -37,6 +37,7 @@ import type { Reconciler } from "./reconcile.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { pendingVote, rivalRecovery } from "./recovery/rival.ts";
 import type { DataKeys } from "./secrets/data-keys.ts";
+import { SessionReaders, encryptionBy } from "./session-readers.ts";
 import { standingOf } from "./standing.ts";
 import type { DeviceStanding, OwnRecords } from "./standing.ts";
 import { statusOf } from "./status.ts";
@@ -61,6 +62,7 @@ interface Operations {
   readonly rewrap: Rewrap;
   /** The symmetric keys that encrypt the account's data. */
   readonly dataKeys: DataKeys;
+  readonly sessionReaders: SessionReaders;
 }
 
 export interface Account extends KeyContext, Operations {
@@ -104,6 +106,7 @@ export function assembleAccount(
     onOrphan:
       options.onOrphan && ((orphan) => (orphan.once ? options.onOrphan?.(orphan) : undefined)),
     keyHolder: keyHolderOf(options, () => context),
+    sessionEncryption: encryptionBy(ledger, () => operations.sessionReaders),
     showWait: (subject, missing) =>
       reconciler.show(() => ({ kind: "call", subject, waitingFor: missing() })),
   });
@@ -117,8 +120,13 @@ export function assembleAccount(
   });
   signal.addEventListener("abort", () => keeper.close(), { once: true });
   const reconciler = accountReconciler(deviceReconciler, { time, stopped: signal, standing });
-  const parts = { agent, keeper, shares, keys, reconciler, home, kits, records, standing, signal };
-  const context: KeyContext = keyContext({ ...options, ...parts, callsEnded: endingCalls.signal });
+  const onDataKey = (): void => {
+    operations.sessionReaders.addDataKeys();
+    home.onDataKey();
+  };
+  const parts = { agent, keeper, shares, keys, reconciler, kits, records, standing, signal };
+  const own = { home: { ...home, onDataKey }, callsEnded: endingCalls.signal };
+  const context: KeyContext = keyContext({ ...options, ...parts, ...own });
   const operations: Operations = operationsOf(context, nonces);
   return {
     ...context,
@@ -159,6 +167,7 @@ function operationsOf(context: KeyContext, nonces: NonceVault): Operations {
     tickets: new Tickets(context),
     rewrap,
     dataKeys: rewrap.keys,
+    sessionReaders: new SessionReaders(context, rewrap),
   };
 }
 
@@ -167,6 +176,7 @@ function start(context: KeyContext, operations: Operations): void {
   const { locks, signing, bytesSigning, links, counters, tickets, rewrap } = operations;
   for (const each of [locks, signing, bytesSigning, links, counters, tickets]) each.respond();
   rewrap.start();
+  operations.sessionReaders.start();
   leaveAbandonedCalls(context);
   if (context.standing().membership !== "removed") {
     agent.offerSealingKey().catch((error: unknown) => {

@@ -2,6 +2,7 @@
  * An in-memory index of one protocol's sessions on the ledger, including those in which this device
  * takes no part. It omits the sessions that the device has archived: see `history/keep.ts`.
  */
+import { isEncrypted } from "../../../runtime/event/origin-keys.ts";
 import { abortedStep, openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { callerOf, membersOf } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
@@ -89,6 +90,8 @@ export class SessionLog<Params> {
     const record = readRecord(event);
     if (record.kind !== "opened" || record.session.protocol !== this.#options.protocol) return;
     const { session, origin } = record;
+    // All members must derive the same account, so a session that only some can read has no say in it.
+    if (isEncrypted(origin)) return;
     if (origin.kind === "called" || event.author === this.#leaderOf(session))
       this.include({ ...session, origin, account: event.account });
   }

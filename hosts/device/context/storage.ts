@@ -23,6 +23,7 @@ import { refusingOwnNames } from "../disk/own-names.ts";
 import { SecretFiles } from "../disk/secret-files.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
 import { SALT_BYTES } from "../disk/vault-key.ts";
+import { wrappingSecrets } from "../disk/wrapping-secrets.ts";
 import { cannotListen } from "../network/listen.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
@@ -188,6 +189,7 @@ function loadStorage(
     {
       keys: () =>
         ledgerKeys(store, random, options.passphrase !== undefined && encryptsLedger(store)),
+      wrappingSecrets: () => wrappingSecrets(store),
       beforeWriting: () => upgradeAccount(store, folder),
       policy: (replica) =>
         keptByDevice(replica, options.time.epoch(), id, (name) => store.has(name)),

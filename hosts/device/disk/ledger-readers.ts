@@ -12,7 +12,8 @@ import { nodeFiles } from "../../../runtime/platform/node-files.ts";
 import { KeyStore } from "./key-store.ts";
 import { hasLedgerKeys, ledgerKeys } from "./ledger-keys.ts";
 import { withStorageErrors } from "./storage.ts";
-import { isPassphraseProtected } from "./vault-key.ts";
+import { isKeyChangeCommitted, isPassphraseProtected } from "./vault-key.ts";
+import { wrappingSecrets } from "./wrapping-secrets.ts";
 
 /** Options of `inspectLedger` and `readLedger`. */
 export interface ReadLedgerOptions {
@@ -50,7 +51,28 @@ export function readLedger(
   options: ReadLedgerOptions | Files = {},
   keys?: LedgerKeys,
 ): ReturnType<typeof readWith> {
-  return readWith(folder, fileSystemFrom(options), { keys: keys ?? unlock(folder, options).keys });
+  const files = fileSystemFrom(options);
+  if (keys !== undefined) return readWith(folder, files, { keys });
+  const { store, ...access } = unlock(folder, options);
+  return readWith(folder, files, {
+    ...access,
+    wrappingSecrets: secretsBeside(folder, store, files),
+  });
+}
+
+/** Returns the secrets that decrypt a ledger's sessions, or none if they cannot be read without a write. */
+export function secretsBeside(
+  ledger: string,
+  store: KeyStore,
+  files: Files = nodeFiles,
+): readonly Uint8Array[] {
+  const folder = keysFolder(ledger, files);
+  try {
+    const isReadable = files.list(folder).length > 0 && !isKeyChangeCommitted(files, folder);
+    return isReadable ? wrappingSecrets(store) : [];
+  } catch {
+    return [];
+  }
 }
 
 /**

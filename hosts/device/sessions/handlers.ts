@@ -42,7 +42,7 @@ import { describePlayer, everyoneIn, playersOf } from "./players.ts";
 import type { Players } from "./players.ts";
 import type { Starts } from "./starts.ts";
 
-/** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. @tier everyday */
+/** The options of `DeviceAgent.join`, or the reason for declining, which the participants and the account's devices can read. @tier everyday */
 export type HandlerAnswer<Inputs, Result, Actions = unknown> =
   | (Joining<Inputs, Result, FromContact, Actions> & {
       /** Receives the run, with its prompts. Without it, `ask` is refused, and a failure of the session goes to `onError`. */

@@ -82,6 +82,8 @@ export interface OpenLedger {
 interface MaintenanceOptions {
   /** Returns the encryption keys. Called once the folder is locked. */
   readonly keys: () => LedgerKeys;
+  /** Returns the secrets that decrypt sessions, which the `policy` may have to read. */
+  readonly wrappingSecrets?: () => readonly Uint8Array[];
   /**
    * Called once the folder is known to be readable, before the first write. It must stop older
    * releases from opening the folder, because they would mistake its checkpoint, archive and
@@ -229,6 +231,7 @@ class FolderLedger {
       store: (events) => this.#store(events),
     });
     this.ledger = ledger;
+    ledger.sessionKeys.add(maintenance?.wrappingSecrets?.() ?? []);
     if (maintenance?.defersSync === true)
       ledger.syncDeferred = () => this.#storing(() => this.#log.sync());
     this.#unadmitted = found.unadmitted ?? [];

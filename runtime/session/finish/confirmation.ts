@@ -7,7 +7,7 @@
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { openedStep } from "../../event/record.ts";
+import { isOpeningStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
@@ -128,6 +128,6 @@ export class Confirmation {
     const { ledger, session, past } = this.#env;
     const events = ledger.events({ session: session.id, authors: [device] });
     // The event that opens a session does not show that its author takes part.
-    return events.filter((event) => event.step !== openedStep && past.isComplete(event));
+    return events.filter((event) => !isOpeningStep(event.step) && past.isComplete(event));
   }
 }

@@ -23,7 +23,7 @@ import { detached } from "../../event/detached.ts";
 import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { authorPayload } from "../../event/group-signed.ts";
-import { confirmedStep, openedStep } from "../../event/record.ts";
+import { confirmedStep, isOpeningStep } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
@@ -323,7 +323,7 @@ export class ResultCheck {
   #hasTakenPart(device: string): boolean {
     const { ledger, session } = this.#env;
     const events = ledger.events({ session: session.id, authors: [device] });
-    return events.some(({ step }) => step !== openedStep);
+    return events.some(({ step }) => !isOpeningStep(step));
   }
 
   /**

@@ -20,7 +20,8 @@ interface Host extends OrphanHandlers {
   readonly off?: AbortSignal;
 }
 
-function hasVeto({ steps }: Script): boolean {
+/** Whether the script has a wait that a silent participant could have vetoed. */
+export function hasVeto({ steps }: Script): boolean {
   return allNodes(steps).some((node) =>
     node.instruction === "RunSubProtocol"
       ? hasVeto(node.script)

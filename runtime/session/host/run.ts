@@ -102,6 +102,8 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
    * into hours.
    */
   readonly pace?: number;
+  /** Encrypts the session of a built-in protocol, as an application's always is on an account. @internal */
+  readonly isEncrypted?: boolean;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
 /** A session that this device is running. @tier everyday */

@@ -47,6 +47,8 @@ import { eraseKeys } from "../sealing/one-time-keys.ts";
 import { groupKeyFault } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
+import { dueCopies, writeKeyRecords } from "./encryption.ts";
+import type { SecretCopies, SessionEncryption } from "./encryption.ts";
 import { awaitUpgrades } from "./outdated-peers.ts";
 import { bindRoles, actionsForVersion } from "./passed-actions.ts";
 import type { Versioned } from "./passed-actions.ts";
@@ -68,6 +70,8 @@ export interface HostOptions extends OrphanHandlers {
   readonly backlog?: Backlog | undefined;
   /** The threshold keys of the device's account. @internal */
   readonly keyHolder?: KeyHolder | undefined;
+  /** @internal */
+  readonly sessionEncryption?: SessionEncryption | undefined;
 }
 
 /**
@@ -175,11 +179,8 @@ export class SessionHost {
     own: readonly Script[],
   ): Promise<OutcomesByRole<Scripts>> {
     const { off } = this.options;
-    // Without an outdated peer, the session is opened before this function first yields.
-    const upgrades =
-      own[0] && awaitUpgrades(this.options, session, Object.values(scripts), settings);
-    if (upgrades !== undefined) await upgrades;
-    if (own.length > 0) this.#open(session, settings);
+    const opening = own[0] && this.#open(session, Object.values(scripts), settings);
+    if (opening !== undefined) await opening;
     // If the session's group key is not the account's, run the roles only to decline the session.
     const refusal = await groupKeyFault(session, this.options);
     const refused =
@@ -244,9 +245,25 @@ export class SessionHost {
     return shared;
   }
 
-  #open(session: Session, { beforeOpening }: RoleSettings): void {
-    beforeOpening?.();
-    announce({ ...this.options, session });
+  /** Opens the session. It does so at once, unless it needs a key record or has an outdated peer. */
+  #open(
+    session: Session,
+    scripts: readonly Script[],
+    settings: RoleSettings,
+  ): Promise<void> | undefined {
+    const write = (copies: SecretCopies): void => {
+      settings.beforeOpening?.();
+      // The key comes first, so that a crash leaves no open session that nobody can read.
+      writeKeyRecords({ ...this.options, session }, copies);
+      announce({ ...this.options, session });
+    };
+    const afterUpgrades = (copies: SecretCopies = {}): Promise<void> | undefined => {
+      const upgrades = awaitUpgrades(this.options, session, scripts, settings);
+      if (upgrades === undefined) write(copies);
+      return upgrades?.then(() => write(copies));
+    };
+    const due = dueCopies(this.options, session, scripts, settings);
+    return due === undefined ? afterUpgrades() : due.then(afterUpgrades);
   }
 
   /** Like `run`, but registers the session as running, and returns a handle on it. */

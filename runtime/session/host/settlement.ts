@@ -19,6 +19,7 @@ import type { Eraser } from "../undo/erase.ts";
 import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../undo/erase.ts";
 import type { Participant } from "../send/write.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
+import { awaitsKey, watchKeys } from "./encryption.ts";
 
 /**
  * The device whose effects are settled, with its ledger, its clock and its shutdown signal `off`.
@@ -162,10 +163,23 @@ export class Settlement {
   followAborts(
     later = (session: string, work: () => void): void => this.#afterRun(session, work),
   ): void {
-    const { ledger, off } = this.#owner;
+    const { device, ledger, off } = this.#owner;
     // If a write fails while settling an aborted session, the next start tries again.
-    const follow = (id: string): void =>
+    const settle = (id: string): void =>
       later(id, () => void this.#settleAborted(id).catch(() => undefined));
+    // An abort's reason says whether its author waits for this device, so it must be read first.
+    const unread = new Set<string>();
+    const follow = (id: string): void => {
+      const { participants = {} } = ledger.state.session(id) ?? {};
+      if (rolesPlayedBy(participants, device.id).length > 0 && awaitsKey(ledger, id))
+        return void unread.add(id);
+      unread.delete(id);
+      settle(id);
+    };
+    const unwatch = watchKeys(ledger, () => {
+      for (const id of unread) follow(id);
+    });
+    off?.addEventListener("abort", unwatch, { once: true });
     for (const { id, status } of recentSessions(ledger)) if (status === "Aborted") follow(id);
     const stop = ledger.subscribe(({ session, step }) => {
       if (recordStep(step)?.kind === "aborted") follow(session);

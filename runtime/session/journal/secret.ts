@@ -18,7 +18,7 @@ import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { Device } from "../../event/device.ts";
 import { MAX_KEPT_BYTES, memorySecrets, unguarded } from "../../event/erasable.ts";
-import { openedStep } from "../../event/record.ts";
+import { isOpeningStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
@@ -293,7 +293,7 @@ function revokedError({ session, script, device }: RoleIdentity): ProtocolError 
 /** Checks whether the role has written an event other than the session's opening. */
 function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   const own = ledger.events({ session: session.id, authors: [device.id] });
-  if (own.every(({ step }) => step === openedStep)) return false;
+  if (own.every(({ step }) => isOpeningStep(step))) return false;
   if (ownEnd({ ledger, device, session, script }).hasEnded) return true;
   const steps = new Set(scriptFacts(script).writes.map(({ label }) => label));
   return own.some(({ step }) => steps.has(step) || steps.has(labelOf(step)));

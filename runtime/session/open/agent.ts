@@ -8,6 +8,7 @@ import type { HistoryIn } from "../../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
+import { SIV_KEY_BYTES } from "../../crypto/siv.ts";
 import { scriptsUnder } from "../../interpreter/legacy-digest.ts";
 import { detached } from "../../event/detached.ts";
 import type { Device } from "../../event/device.ts";
@@ -24,6 +25,7 @@ import { drive } from "../../task.ts";
 import { deadlineOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
+import { isOfApplication } from "../host/encryption.ts";
 import { SessionHost } from "../host/session-host.ts";
 import type { EndedSession } from "../journal/effects.ts";
 import { deviceHosting } from "../journal/hosting.ts";
@@ -172,7 +174,7 @@ export class DeviceAgent {
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): PromptingRun<unknown, unknown, unknown, unknown> {
     const { params = {}, pace } = starting;
-    const { ledger, device, time, keyHolder } = this.#options;
+    const { ledger, device, time, keyHolder, sessionEncryption } = this.#options;
     const expires = deadlineOf("expires", starting.expires, time);
     requireProtocol(protocol);
     requireRoles(protocol, starting.participants);
@@ -185,6 +187,7 @@ export class DeviceAgent {
     const scripts = Object.values(protocol.scripts);
     const script = { ...scripts[0], protocol: protocol.name, digest: protocol.digest };
     const wire = paramsToWire(script, openingParams(protocol, params));
+    const isEncrypted = isOfApplication(protocol) || starting.isEncrypted === true;
     const sessionWith = (sealingKeys: Session["sealingKeys"]): Session => {
       const { constitution } = ledger.state;
       const spec = {
@@ -192,6 +195,7 @@ export class DeviceAgent {
         script,
         participants,
         nonce: device.random(16),
+        secret: isEncrypted && sessionEncryption ? device.random(SIV_KEY_BYTES) : undefined,
         ...present({ expires, pace }),
         epochMs: epochLengthFor(scripts, time),
         sealingKeys,

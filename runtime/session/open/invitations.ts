@@ -5,6 +5,8 @@ import type { Protocol, Versions } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { isOver } from "../../account/sessions.ts";
 import type { SessionState } from "../../account/sessions.ts";
+import { KEY_STEP } from "../../event/computed.ts";
+import { isEncrypted, lacksKey } from "../../event/origin-keys.ts";
 import { peerText } from "../../event/peer-text.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { rolesPlayedBy, sentParams } from "../../event/session.ts";
@@ -16,6 +18,8 @@ import { joinedParams, withParsedParams } from "../../origin/params.ts";
 import { anySignal } from "../../time/signals.ts";
 import { loggable } from "../../value/loggable.ts";
 import type { Backlog } from "../../wait/backlog.ts";
+import { isOfApplication, mayBeEncrypted, watchKeys } from "../host/encryption.ts";
+import type { SessionEncryption } from "../host/encryption.ts";
 import type { Settlement } from "../host/settlement.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
 import { paramsFault } from "./arguments.ts";
@@ -81,6 +85,8 @@ export interface InvitationsOptions<
   readonly backlog?: Backlog | undefined;
   /** @internal */
   readonly settlement?: Settlement;
+  /** @internal */
+  readonly sessionEncryption?: SessionEncryption | undefined;
   /** Returns true if the device is running the session. */
   readonly isPlaying: (session: string) => boolean;
   /**
@@ -169,6 +175,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       if (step === openedStep) wake();
     });
     const unwatch = backlog?.watch(recheck);
+    const unwatchKeys = watchKeys(this.#options.ledger, recheck);
     const unfollow = this.#options.settlement?.onAwaitingUndo(recheck);
     try {
       for (;;) {
@@ -186,6 +193,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     } finally {
       stop();
       unwatch?.();
+      unwatchKeys();
       unfollow?.();
       stopped.removeEventListener("abort", recheck);
     }
@@ -245,12 +253,13 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   }
 
   /**
-   * Returns the reason why the opener's names or params are invalid, if they are. Params of an
+   * Returns the reason why the opener's names or params are invalid, or outsiders could read the session. Params of an
    * unknown version are not checked, because `join` refuses it.
    */
   #invalidReason({
     protocol,
     session,
+    from,
     resumed,
   }: Invitation<Params, Who, Device, Result, Actions>): string | undefined {
     // Role and device names must be safe to print, because they appear in errors and notices.
@@ -258,9 +267,11 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     if (names.some((name) => peerText(name) !== name)) return "invalid participants";
     // A resumed session's params were accepted when this device first joined, so they are not
     // checked again.
-    return session.digest === protocol.digest && resumed !== true
-      ? paramsFault(protocol, sentParams(session))
+    if (session.digest !== protocol.digest || resumed === true) return undefined;
+    const exposure = isOfApplication(protocol)
+      ? this.#options.sessionEncryption?.exposure(session, from)
       : undefined;
+    return exposure ?? paramsFault(protocol, sentParams(session));
   }
 
   /**
@@ -304,10 +315,20 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       const record = readRecord(event);
       if (record.kind !== "opened" || record.origin.kind !== "opened") continue;
       const { session, origin } = record;
+      // A missing key may be on its way, so that session is not declined either.
+      if (lacksKey(origin) || (isEncrypted(origin) && !mayBeEncrypted(this.#protocol)))
+        return undefined;
       const from = event.author;
+      // The opener knows the session's secret, so a guardian without a role must not open one.
+      const isOutsider = rolesPlayedBy(participants, from).length === 0;
+      if (isOutsider && this.#options.sessionEncryption && isOfApplication(this.#protocol))
+        continue;
       const version = versionFor(this.#protocol, session.digest);
       const [script] = Object.values(version?.scripts ?? {});
-      const hasWritten = ledger.events({ session: id, authors: [device] }).length > 0;
+      // A device also writes a key record before it declines.
+      const hasWritten = ledger
+        .events({ session: id, authors: [device] })
+        .some(({ step }) => step !== KEY_STEP);
       const resumed = before !== undefined || hasWritten || undefined;
       const own = withParsedParams(
         { ...session, account, origin },

@@ -27,12 +27,13 @@ export function invitationsOn<Params, Who extends Participants, Inputs, Result, 
   protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
   isServedElsewhere: (digest: string) => boolean = () => false,
 ): Invitations<Params, Who, Inputs, Result, Actions> {
-  const { ledger, device, off, backlog } = host.options;
+  const { ledger, device, off, backlog, sessionEncryption } = host.options;
   return new Invitations(protocol, {
     ledger,
     device: device.id,
     off,
     backlog,
+    sessionEncryption,
     settlement: host.settlement,
     isPlaying: (session) => host.playing.has(session),
     isServedElsewhere,

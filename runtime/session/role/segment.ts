@@ -5,9 +5,10 @@
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
+import { encodeOrigin, plaintextOf, secretOf } from "../../event/origin-keys.ts";
 import { idOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
-import { decode, encode } from "../../value/cbor.ts";
+import { decode } from "../../value/cbor.ts";
 import { sessionOn } from "../journal/opened-session.ts";
 import { calleesOf } from "./callees.ts";
 import type { RoleEnv } from "./role-env.ts";
@@ -37,10 +38,11 @@ export function segmentOf(base: Session, stream: Stream, index: number): Session
   const roles = [all.filter((role) => !optional.includes(role)), all, ...(isBounded ? [all] : [])];
   const { expires: _, ...inherited } = base;
   const { id: parent, protocol, digest, groupKey } = base;
-  const { params, cast } = decodeOrigin(base);
+  const { cast, ...stored } = decodeOrigin(base);
+  const { params } = plaintextOf(base.origin) ?? stored;
   const call = { parent, label: loop, iteration: index, protocol, digest, params, cast };
-  const bytes = encode({ ...call, ...present({ groupKey }), segment: roles });
-  const origin = Object.freeze({ kind: "called", bytes } as const);
+  const fields = { ...call, ...present({ groupKey }), segment: roles };
+  const origin = encodeOrigin("called", fields, secretOf(base.origin));
   const segment = { of: parent, loop, index, roles };
   return Object.freeze({ ...inherited, id: idOf(origin), origin, segment });
 }

@@ -40,15 +40,17 @@ export function commitToDates(role: Author, { state, instruction }: Step): void 
 
 function commit(role: Author, date: ComputedDate): void {
   const { script, scripts, computed, ledger, session, device } = role.env;
-  const step = dateStep(date.name, date.inputs);
+  // A later segment has another key, but the same dates.
+  const id = dateStep(date.name, date.inputs);
   const earlier = [...computed.dates.values()].filter(({ name }) => name === date.name);
-  if (computed.dates.has(step) || earlier.length >= MAX_VALUES) return;
+  if (computed.dates.has(id) || earlier.length >= MAX_VALUES) return;
   if (mayRevealSecret(date, role.env)) return;
-  computed.dates.set(step, date);
+  computed.dates.set(id, date);
   // Peers' monitors look for the dates of the role's script as all devices know it.
   const { nodes } = scriptFacts(scripts[script.role] ?? script);
   const isOwn = nodes.some((node) => "until" in node && node.until === date.name);
   if (!isOwn) return;
+  const step = dateStep(date.name, date.inputs, session.origin);
   const [first] = ledger.events({ session: session.id, step, authors: [device.id] });
   const hasChanged = first !== undefined && committedEpoch(first.payload) !== date.epoch;
   writeEntries(role, step, [["epoch", String(date.epoch)]], hasChanged ? 1 : 0);
@@ -76,9 +78,9 @@ interface DifferingDate {
 }
 
 function differingDates({ computed, ledger, session }: RoleEnv): readonly DifferingDate[] {
-  return [...computed.dates].flatMap(([step, { name, epoch }]) =>
+  return [...computed.dates.values()].flatMap(({ name, inputs, epoch }) =>
     ledger
-      .events({ session: session.id, step })
+      .events({ session: session.id, step: dateStep(name, inputs, session.origin) })
       .map(({ payload }) => committedEpoch(payload))
       .filter((other) => Number.isFinite(other) && other !== epoch)
       .map((other) => ({ name, earlier: Math.min(epoch, other), later: Math.max(epoch, other) })),

@@ -5,8 +5,10 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
+import { encryptPayload } from "../../event/encrypted.ts";
 import { signEvent } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { isEncrypted, keyOf, noKeyError } from "../../event/origin-keys.ts";
 import { SessionOpened, openedStep } from "../../event/record.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { CausalPast } from "../role/causal-past.ts";
@@ -117,27 +119,27 @@ export function writeEvent(writing: Writing): SignedEvent {
   const earlier = earlierEvent(writing);
   if (earlier !== undefined) return earlier;
   const [previous] = ledger.ends(device.id);
-  const signed = signEvent(
+  const slot = { session: session.id, step, iteration, author: device.id, type: event.name };
+  const wire =
+    payload instanceof EncodedPayload ? payload.wire : encodeRecord(event, payload, place);
+  const key = keyFor(writing);
+  const stored = signEvent(
     {
       version: 1,
       account: session.account,
-      session: session.id,
-      step,
-      iteration,
-      author: device.id,
+      ...slot,
       nonce: ledger.nextNonce(device.id, session.id),
       ...(previous === undefined ? {} : { previous }),
       parents: past.parentsFor(device.id, session.id, writing.counted),
       epoch: writing.epoch,
-      type: event.name,
-      payload:
-        payload instanceof EncodedPayload ? payload.wire : encodeRecord(event, payload, place),
+      payload: key === undefined ? wire : encryptPayload(key, { ...slot, payload: wire }),
       authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
     },
     device.signing.secretKey,
     device.signing,
   );
-  const admission = ledger.append(signed.bytes);
+  const admission = ledger.append(stored.bytes);
+  const signed = ledger.sessionKeys?.decrypt(stored) ?? stored;
   if (admission.status === "admitted") noteWritten(ledger, session, signed);
   if (admission.status !== "quarantined") return signed;
   const advice: Readonly<Record<string, string>> = {
@@ -153,6 +155,17 @@ export function writeEvent(writing: Writing): SignedEvent {
       "Check that the device belongs to the account, with the keys that it has here",
     where: place,
   });
+}
+
+/**
+ * Returns the key of an encrypted session. It goes by the id, because the scope of an ended call has
+ * its caller's origin.
+ */
+function keyFor({ ledger, session }: Writing): Uint8Array | undefined {
+  if (!isEncrypted(session.origin)) return undefined;
+  const key = keyOf(ledger.sessionKeys?.originOf(session.id));
+  if (key === undefined) throw noKeyError();
+  return key;
 }
 
 /**
@@ -187,7 +200,7 @@ export type Participant = Pick<RoleEnv, "session" | "device" | "ledger" | "time"
 /** Writes a session record outside a running role. */
 export function writeRecordAlone(
   { session, device, ledger, time }: Participant,
-  record: Omit<Content, "iteration">,
+  record: Omit<Content, "iteration"> & Partial<Pick<Content, "iteration">>,
 ): void {
   const epoch = Math.max(time.epoch(), lastEpoch(ledger, device.id, session.id));
   writeEvent({
@@ -204,6 +217,7 @@ export function writeRecordAlone(
 /** Writes the record that opens the session, unless the ledger has one. Devices that start together may each write it. */
 export function announce(participant: Participant): void {
   const { session, ledger } = participant;
+  ledger.sessionKeys?.enter(session);
   if (ledger.events({ session: session.id, step: openedStep }).length === 0)
     writeOpening(participant);
 }
@@ -222,7 +236,8 @@ export function announceCall(participant: Participant): void {
     Object.values(session.participants).some(
       (player) => typeof player === "string" && ledger.state.member(player)?.kind === "guardian",
     );
-  if (!isLeftToGuardian) announce(participant);
+  if (isLeftToGuardian) ledger.sessionKeys?.enter(session);
+  else announce(participant);
 }
 
 export function writeOpening(participant: Participant): void {

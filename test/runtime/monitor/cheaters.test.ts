@@ -1,5 +1,5 @@
 /** Devices that cheat on the order of steps, which types would have refused, among honest ones. */
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { server } from "../../../examples/09-lottery/generated/lottery.server.ts";
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import { dkdScripts } from "../../../protocols/index.ts";
@@ -8,6 +8,7 @@ import type { Session } from "../../../runtime/index.ts";
 import { MAX_PARENTS } from "../../../runtime/event/envelope.ts";
 import { evidenceOn } from "../../../runtime/monitor/evidence.ts";
 import { verifyEvidence } from "../../../runtime/monitor/verify.ts";
+import { openSessionFromWire } from "../../../runtime/origin/new-session.ts";
 import { dealShares, derive, dkdSession, keyOf, referenceKey } from "../../protocols/fleet.ts";
 import { forge, write } from "../forge.ts";
 import { GaveUp, Said, gather, hear, say, scriptOf, sessionOf } from "../scripts.ts";
@@ -61,6 +62,39 @@ describe("a device that reveals before it has seen the commitments", () => {
     const proofs = evidenceOn(stage.ledger("bob"), session, scripts);
     const verdicts = proofs.map((proof) => verifyEvidence(proof, { roster, scripts }));
     expect(verdicts).toMatchObject([{ status: "proved", device: alice, code: "TooSoon" }]);
+  });
+
+  it("is proved in an encrypted session, by evidence that has the key", async () => {
+    const stage = stageOf(2);
+    const { roster } = stage;
+    const scripts = { server };
+    const participants = { server: ["alice", "bob"] };
+    const spec = { roster, script: server, participants, nonce: new Uint8Array(16) };
+    const secret = new Uint8Array(32);
+    const session = openSessionFromWire({ ...spec, secret }, { tickets: ["ann", "ben"] });
+    for (const device of participants.server) stage.ledger(device).sessionKeys.enter(session);
+    const play = (device: string, script: Script) =>
+      stage.play({ script, scripts, session, device, inputs: {} });
+    const cheat = play("alice", hasty(server, "Commit"));
+    await stage.settle();
+    const honest = play("bob", server);
+    await untilOver(stage);
+    await Promise.all([cheat, honest]);
+    const proof = found(evidenceOn(stage.ledger("bob"), session, scripts)[0]);
+    assert(proof.kind === "order");
+    const { key: _, ...keyless } = proof;
+    expect(verifyEvidence(proof, { roster, scripts })).toMatchObject({
+      status: "proved",
+      device: "alice",
+      code: "TooSoon",
+    });
+    // Without the key, every payload would seem malformed.
+    for (const each of [keyless, { ...keyless, key: secret }])
+      expect(
+        verifyEvidence({ ...each, code: "MalformedPayload" }, { roster, scripts }),
+      ).toMatchObject({
+        reason: "WrongSession",
+      });
   });
 
   it("counts for nobody in a derivation: it has not evaluated what the others blinded", async () => {

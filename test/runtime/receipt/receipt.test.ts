@@ -41,11 +41,12 @@ const refusalOf = (receipt: unknown): string => {
 describe("the receipt of a payment", () => {
   it("says who agreed to what, and in which order", () => {
     const said = honest.events.map(({ author, step, says }) => `${author} ${step}: ${says}`);
-    expect(said.slice(0, 2)).toEqual([
+    expect(said.slice(0, 3)).toEqual([
+      "laptop computed.session-key: stores the session's key, encrypted",
       "laptop opened: opens the session",
       "laptop Request: to: “the baker”, cents: 1250",
     ]);
-    expect(said.slice(2, 4).toSorted()).toEqual([
+    expect(said.slice(3, 5).toSorted()).toEqual([
       "phone Approve: yes: true",
       "tablet Approve: yes: true",
     ]);
@@ -121,7 +122,7 @@ describe("a receipt that was changed", () => {
     }
     for (const version of [undefined, 0, 1])
       expect(refusalOf({ ...cheated, version })).toMatch(/invalid receipt/);
-    expect(refusalOf({ ...honest, version: 3 })).toMatch(/newer version/);
+    expect(refusalOf({ ...honest, version: 4 })).toMatch(/newer version/);
     expect(refusalOf({ ...honest, note: "paid" })).toMatch(/the field note does not match/);
   });
 
@@ -155,6 +156,7 @@ describe("a receipt that was changed", () => {
   it("says so where an event was left out that others had seen", () => {
     const { ledger, session } = scene;
     const part = new MemoryLedger(ledger.state.roster);
+    part.sessionKeys.enter(session);
     const events = [ledger.account, session.id].flatMap((id) => ledger.events({ session: id }));
     for (const { bytes, step } of events) if (step !== "Request") part.append(bytes);
     const receipt = checkReceipt(asText(makeReceipt(part, session.id)));

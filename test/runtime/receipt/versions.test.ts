@@ -55,7 +55,7 @@ const later = toHex(encode({ version: 9 }));
 const withProof = (proof: object): object => ({ ...stored, proof: { ...stored.proof, ...proof } });
 
 it.each([
-  ["version", { ...JSON.parse(text), version: 3 }],
+  ["version", { ...JSON.parse(text), version: 4 }],
   ["roster", withProof({ roster: later })],
   ["vote", withProof({ votes: [later] })],
   ["event", withProof({ events: [later] })],
