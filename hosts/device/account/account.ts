@@ -121,7 +121,7 @@ export function assembleAccount(
   signal.addEventListener("abort", () => keeper.close(), { once: true });
   const reconciler = accountReconciler(deviceReconciler, { time, stopped: signal, standing });
   const onDataKey = (): void => {
-    operations.sessionReaders.addDataKeys();
+    operations.sessionReaders.addDataKeys().catch(onError);
     home.onDataKey();
   };
   const parts = { agent, keeper, shares, keys, reconciler, kits, records, standing, signal };
@@ -176,12 +176,15 @@ function start(context: KeyContext, operations: Operations): void {
   const { locks, signing, bytesSigning, links, counters, tickets, rewrap } = operations;
   for (const each of [locks, signing, bytesSigning, links, counters, tickets]) each.respond();
   rewrap.start();
-  operations.sessionReaders.start();
+  const readable = operations.sessionReaders.start();
   leaveAbandonedCalls(context);
   if (context.standing().membership !== "removed") {
-    agent.offerSealingKey().catch((error: unknown) => {
-      if (!signal.aborted) onError(error);
-    });
+    // This also settles the side effects of ended sessions, whose records must be readable by then.
+    readable
+      .then(() => (signal.aborted ? undefined : agent.offerSealingKey()))
+      .catch((error: unknown) => {
+        if (!signal.aborted) onError(error);
+      });
   }
   keys.eraseSupersededShares(onError);
   reportOutdatedMembers(context);

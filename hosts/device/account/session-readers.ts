@@ -76,7 +76,8 @@ export class SessionReaders implements SessionEncryption {
     this.#rewrap = rewrap;
   }
 
-  start(): void {
+  /** Resolves once the ledger can use this device's stored keys. */
+  start(): Promise<void> {
     const { device, ledger, reconciler, signal, onError } = this.#context;
     ledger.sessionKeys?.add([device.signing.secretKey]);
     const take = (event: SignedEvent): void => void this.#unseal(event).catch(onError);
@@ -88,23 +89,23 @@ export class SessionReaders implements SessionEncryption {
     for (const { id, participants } of recentSessions(ledger))
       if (rolesPlayedBy(participants, device.id).length > 0 && awaitsKey(ledger, id))
         for (const event of ledger.events({ session: id, step: KEY_STEP })) take(event);
-    this.addDataKeys();
     reconciler.add({
       kind: "record",
       on: ON_MEMBERS,
       due: () => this.#dueNotes(),
       pending: () => [],
     });
+    return this.addDataKeys();
   }
 
   /** Lets the ledger use the data keys that this device has now. */
-  addDataKeys(): void {
+  addDataKeys(): Promise<void> {
     const add = (keys: readonly DataKey[]): void => {
       for (const { id, key } of keys) this.#dataKeyIds.set(wrappingKey(key).name, id);
       this.#context.ledger.sessionKeys?.add(keys.map(({ key }) => key));
     };
     // `Rewrap` reports a damaged file.
-    this.#rewrap.keys.all().then(add, () => undefined);
+    return this.#rewrap.keys.all().then(add, () => undefined);
   }
 
   share(sharing: Sharing): Promise<SecretCopies> | undefined {
