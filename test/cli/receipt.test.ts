@@ -9,7 +9,7 @@ import { makeReceipt } from "../../runtime/index.ts";
 import { openLedger } from "../../runtime/node.ts";
 import { historyOf } from "../../runtime/receipt/history.ts";
 import { receiptOf } from "../../runtime/receipt/receipt.ts";
-import { payment } from "../runtime/receipt/scene.ts";
+import { payment, storeDataKeys } from "../runtime/receipt/scene.ts";
 import type { Payment } from "../runtime/receipt/scene.ts";
 import { keysIn } from "../runtime/receipt/keys.ts";
 
@@ -27,10 +27,11 @@ beforeAll(async () => {
   const unvoted = receiptOf({
     roster: state.roster,
     votes: [],
-    events: ledger.events({ session }),
+    events: scene.ledger.events({ session }),
   });
   writeFileSync(join(cwd, "unvoted.json"), JSON.stringify(unvoted));
   close();
+  await storeDataKeys(scene, join(cwd, "keys"));
 });
 afterAll(() => rmSync(cwd, { recursive: true }));
 
@@ -113,7 +114,7 @@ it("gives a verdict for each file, and exits with the highest code", async () =>
 it("says in its verdict that a session has not ended", async () => {
   const { roster } = scene.ledger.state;
   const { votes } = historyOf(scene.ledger, ["watch"]);
-  const events = scene.ledger.events({ session }).slice(0, 1);
+  const events = scene.ledger.events({ session }).slice(0, 2);
   writeFileSync(join(cwd, "open.json"), JSON.stringify(receiptOf({ roster, votes, events })));
   expect((await aura("--check", "open.json")).said).toContain("receipt of an unfinished session.");
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { rightSource, workbench } from "../codegen/workbench.ts";
 import { openLedger } from "../../runtime/node.ts";
-import { payment } from "../runtime/receipt/scene.ts";
+import { payment, storeDataKeys } from "../runtime/receipt/scene.ts";
 import { found } from "../runtime/stage.ts";
 import { root } from "../tidy/source.ts";
 
@@ -51,7 +51,9 @@ it("shows the choreography as it is now, and tells the browser of each change", 
 });
 
 it("follows a ledger that a device has open", async () => {
-  const { ledger, session } = await payment();
+  const scene = await payment();
+  const { ledger, session } = scene;
+  await storeDataKeys(scene, join(bench.folder, "laptop/keys"));
   const device = openLedger(join(bench.folder, "laptop/ledger"), {
     roster: ledger.state.roster,
     device: "laptop",

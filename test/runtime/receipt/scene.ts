@@ -1,5 +1,6 @@
 /** A payment that two of three devices approve of; the third belongs to the account since a vote, and is off. */
 import { approvals } from "../../fixtures/protocols/approvals/generated/approvals.protocol.ts";
+import { KeyStore } from "../../../hosts/device/index.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { deviceOf, drawDeviceSecrets, makeMember } from "../../../runtime/index.ts";
 import type { Device, Ledger, Session } from "../../../runtime/index.ts";
@@ -36,4 +37,10 @@ export async function payment(): Promise<Payment> {
   const session = { ...record.session, account: ledger.account, origin: record.origin };
   const device = (name: string) => found(members.find((one) => one.device.id === name)).device;
   return { ledger, session, device };
+}
+
+/** Writes the `keys` folder that belongs beside a copy of the payment's ledger. */
+export async function storeDataKeys({ device }: Payment, folder: string): Promise<void> {
+  const keys = found(await device("phone").erasable.load("data-keys"));
+  new KeyStore({ folder, random: seededEntropy("keys") }).save("data-keys", keys);
 }

@@ -4,8 +4,9 @@ import type { PublicPackage, RoleActions } from "../../../../dsl/index.ts";
 import { Home, createAccount } from "../../../../hosts/device/index.ts";
 import { publicPackageOf } from "../../../../runtime/crypto/key-package.ts";
 import { baseElement, times } from "../../../../runtime/crypto/ristretto.ts";
-import { openSession } from "../../../../runtime/index.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";
+import { openSessionFromWire } from "../../../../runtime/origin/new-session.ts";
+import { dueCopies, writeKeyRecords } from "../../../../runtime/session/host/encryption.ts";
 import { announce } from "../../../../runtime/session/send/write.ts";
 import { contribute } from "../../../runtime/keys/generated/contribute.protocol.ts";
 import { keyless } from "../../../runtime/keys/generated/keyless.protocol.ts";
@@ -303,16 +304,20 @@ describe("a package that is not the account's current one", () => {
       [{ keys: { vault: pinned }, deviceNames: { phone: "tablet", tablet: "phone" } }, /renames/],
     ] as const;
     for (const [at, [cheat, why]] of cheats.entries()) {
-      const session = openSession({
+      const spec = {
         roster: { account: ledger.account, constitution: ledger.state.constitution },
         script: contribute.scripts.reader,
-        params: {},
         participants: { reader: "desk", holder: HOLDERS },
         nonce: new Uint8Array(16).fill(at),
+        secret: agent.device.random(32),
         ...cheat,
-      });
+      };
+      const session = openSessionFromWire(spec, {});
       // A cheater's own runtime would decline too, so it only announces the session.
-      announce({ session, device: agent.device, ledger, time: agent.time });
+      const cheater = { session, device: agent.device, ledger, time: agent.time };
+      const copies = dueCopies(agent.host.options, session, [], {}) ?? expect.unreachable();
+      writeKeyRecords(cheater, await world.run(copies));
+      announce(cheater);
       await world.pass(30);
       expect(ends["phone"]).toMatchObject({
         reason: "Declined",
