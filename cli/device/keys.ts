@@ -45,7 +45,7 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
     },
     entrust: {
       usage: "<threshold>",
-      summary: "let this many guardians recover the account and all its keys",
+      summary: "let this many guardians recover the account, its data and all its keys",
       run: async ({ words, signal }) => {
         const members = memberIds("guardian");
         const threshold = Number(words[0]);
@@ -53,7 +53,6 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
           return print(
             `The account has ${members.length} guardians. Type invite guardian, and have a friend join.`,
           );
-        if (keysets().length === 0) requireKey(home, "dkd");
         await home.entrust(keysets(), { members, threshold, signal });
         print(`Any ${threshold} of ${members.join(", ")} can recover the account.`);
       },

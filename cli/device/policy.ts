@@ -15,6 +15,7 @@ import type { Ask } from "./command.ts";
 import { durationInWords, kitRecoveryQuestion, recoveryQuestion } from "./recovery.ts";
 import { signBytesQuestion } from "./sign-bytes.ts";
 import { thresholdText } from "./status.ts";
+import { ACCOUNT_DATA } from "../../hosts/device/account/recovery/stand-in.ts";
 
 interface PolicyOptions {
   readonly ask: Ask;
@@ -84,7 +85,9 @@ function keyChangeQuestion({ operation, proposer, keys, remove, kits = [] }: Key
     const key =
       operation === "replace"
         ? `a new ${keyset} key, so that keys derived from the old one are lost`
-        : `the ${keyset} key`;
+        : keyset === ACCOUNT_DATA
+          ? "the account and its data"
+          : `the ${keyset} key`;
     const now = before === undefined ? "" : ` (now ${thresholdText(before)})`;
     const entrusted = guardians === undefined ? "" : `, recoverable by ${thresholdText(guardians)}`;
     return `${thresholdText(after)} to ${operation === "entrust" ? "be able to recover" : "use"} ${key}${now}${entrusted}`;

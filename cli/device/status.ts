@@ -102,6 +102,7 @@ function statusLines(status: HomeStatus): readonly string[] {
         ...(key.usable ? [] : [whyUnusable(key.keyset, status)]),
       ].join("; "),
     ),
+    ...(status.escrow === undefined ? [] : [`Data: guardians: ${thresholdText(status.escrow)}`]),
     ...status.kits.map(
       ({ id, recoverable, cooldown }) =>
         `Recovery kit ${id}: ${recoverable ? "recovers everything" : "does not recover everything now"}${cooldown === undefined ? "" : `; cooldown of ${durationInWords(cooldown)}`}`,

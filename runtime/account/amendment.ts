@@ -17,8 +17,11 @@ import type {
   ConstitutionDocument,
   GroupKey,
   Member,
+  NamedGuardians,
 } from "./constitution.ts";
 import { quotedInput } from "../../dsl/errors/quoted-input.ts";
+import { isRecoveryKit } from "./kit.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 
 /**
  * Applies a change to a constitution, and returns the successor.
@@ -27,7 +30,7 @@ import { quotedInput } from "../../dsl/errors/quoted-input.ts";
  */
 export function amendConstitution(
   before: Constitution,
-  { add = [], remove = [], keys = [] }: ConstitutionChange,
+  { add = [], remove = [], keys = [], guardians }: ConstitutionChange,
   endsOf: (id: string) => readonly string[],
 ): Constitution {
   const leaving = before.members.filter((member) => remove.includes(member.id));
@@ -39,14 +42,19 @@ export function amendConstitution(
     last: endsOf(id).slice(0, MAX_ENDS).toSorted(),
   }));
   const renewed = new Set(keys.map(({ keyset }) => keyset));
+  const members = sortedById([
+    ...before.members.filter((member) => !changed.has(member.id)),
+    ...add,
+  ]);
   const document: ConstitutionDocument = {
     height: before.height + 1,
     previous: before.hash,
-    members: sortedById([...before.members.filter((member) => !changed.has(member.id)), ...add]),
+    members,
     former: sortedById([...before.former, ...newlyRemoved]),
     keys: [...before.keys.filter(({ keyset }) => !renewed.has(keyset)), ...keys].toSorted((a, b) =>
       a.keyset < b.keyset ? -1 : 1,
     ),
+    ...present({ guardians: guardians ?? inheritedGuardians(before, members) }),
   };
   const known = new Set([...before.members, ...before.former].map(({ id }) => id));
   const unknown = remove.find((id) => !known.has(id));
@@ -84,12 +92,42 @@ export function successionFault(
   }
   const old = before.keys.find((key) => !isKeptOrRenewed(key, next.keys));
   if (old !== undefined) return `its ${old.keyset} key does not have a higher fencing token`;
+  if (namesGuardians(before, next)) {
+    const rest = (one: ConstitutionDocument): string => show([one.members, one.keys]);
+    if (next.guardians === undefined) return "it drops the named guardians";
+    // The users are asked only about the guardians.
+    if (rest(before) !== rest(next)) return "it names guardians along with another change";
+  }
   const hasVoter = constitutionOf(next).voters.length > 0;
   if (before.voters.length > 0 && !hasVoter) return "it has no voting device";
   const known = new Set([...before.members, ...before.former].map((member) => member.id));
   if (next.former.some((member) => !known.has(member.id)))
     return "it removes a device that was never a member";
   return constitutionFault(next);
+}
+
+/** Whether the successor chooses the named guardians anew, beyond what follows from its members. */
+export function namesGuardians(before: Constitution, next: ConstitutionDocument): boolean {
+  const inherited = inheritedGuardians(before, next.members);
+  return (
+    inherited?.threshold !== next.guardians?.threshold ||
+    inherited?.members.join() !== next.guardians?.members.join()
+  );
+}
+
+/** A guardian that joins is named too, unless it could then recover the account alone. */
+function inheritedGuardians(
+  { guardians, members: earlier }: Constitution,
+  members: readonly Member[],
+): NamedGuardians | undefined {
+  if (guardians === undefined) return undefined;
+  const { threshold } = guardians;
+  const joins = (one: Member): boolean =>
+    one.kind === "guardian" && !isRecoveryKit(one) && earlier.every(({ id }) => id !== one.id);
+  const named = members.filter(
+    (one) => guardians.members.includes(one.id) || (threshold > 1 && joins(one)),
+  );
+  return { members: named.map(({ id }) => id), threshold };
 }
 
 /**

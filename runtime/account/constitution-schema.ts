@@ -69,6 +69,12 @@ export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument
     ),
     v.maxLength(16, "an account has at most 16 keys"),
   ),
+  guardians: v.exactOptional(
+    v.strictObject({
+      members: v.pipe(v.array(memberId), v.maxLength(MAX_MEMBERS)),
+      threshold: v.pipe(count, v.minValue(1), v.maxValue(MAX_MEMBERS)),
+    }),
+  ),
 });
 
 /**

@@ -10,6 +10,8 @@ import { detached } from "../event/detached.ts";
 import type { DeviceMember } from "../event/device.ts";
 import { encode } from "../value/cbor.ts";
 import { MAX_FORMER, schemaIssueOf } from "./constitution-schema.ts";
+import { isRecoveryKit } from "./kit.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 
 /**
  * A member that helps to recover the account when its devices are lost. It has no vote.
@@ -56,6 +58,12 @@ export interface GroupKey {
   readonly token: number;
 }
 
+/** The guardians, sorted by id, of whom `threshold` can recover the account and its data without a key. @tier advanced */
+export interface NamedGuardians {
+  readonly members: readonly string[];
+  readonly threshold: number;
+}
+
 /** A constitution as ledger events carry it. Members are sorted by id, and keys by name. */
 export interface ConstitutionDocument {
   /** The constitution's sequence number, 0 for the account's first. */
@@ -65,6 +73,8 @@ export interface ConstitutionDocument {
   readonly members: readonly Member[];
   readonly former: readonly FormerMember[];
   readonly keys: readonly GroupKey[];
+  /** Absent until a vote names them. Versions before 0.6 cannot read a constitution that has them. */
+  readonly guardians?: NamedGuardians;
 }
 
 /** An account's membership configuration: its members, their public keys and the group keys. @tier advanced */
@@ -106,8 +116,9 @@ export function plainConstitution({
   members,
   former,
   keys,
+  guardians,
 }: ConstitutionDocument): ConstitutionDocument {
-  return { height, ...(previous === undefined ? {} : { previous }), members, former, keys };
+  return { height, ...present({ previous }), members, former, keys, ...present({ guardians }) };
 }
 
 function hashOf(document: ConstitutionDocument): string {
@@ -132,6 +143,10 @@ export function constitutionFault(document: ConstitutionDocument): string | unde
   if (!isAscending(members.map((member) => member.id))) return "its members are out of order";
   if (!isAscending(former.map((member) => member.id))) return "its former members are out of order";
   if (!isAscending(keys.map(({ keyset }) => keyset))) return "its keys are out of order";
+  const named = document.guardians?.members ?? [];
+  const isGuardian = (id: string): boolean =>
+    members.some((one) => one.id === id && one.kind === "guardian" && !isRecoveryKit(one));
+  if (!isAscending(named) || !named.every(isGuardian)) return "it names a guardian that it lacks";
   const people = [...members, ...former];
   // Current members count towards the limit on former ones, so that a member can always be removed.
   if (people.length > MAX_FORMER)
@@ -174,6 +189,8 @@ export interface ConstitutionChange {
   readonly remove?: readonly string[];
   /** New group keys, or new packages of existing ones. */
   readonly keys?: readonly GroupKey[];
+  /** The guardians who can recover the account without a key. Such a change cannot include any other. */
+  readonly guardians?: NamedGuardians;
 }
 
 /**

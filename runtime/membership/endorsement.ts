@@ -93,16 +93,21 @@ export function endorsingQuorum(
 /**
  * Checks that a guardian of the constitution `base` signed the endorsement, and proves that it
  * holds a share of one of that constitution's group keys. A recovery kit's signature is enough, since
- * the account need not have a key.
+ * the account need not have a key. So are those of a threshold of the guardians that `base` names.
  */
 function isValid(event: SignedEvent, claim: Endorsement, base: Constitution): boolean {
   const author = base.members.find(({ id }) => id === event.author);
   const [groupKey = new Uint8Array()] = claim.commitments;
+  const { members = [], threshold = 1 } = base.guardians ?? {};
+  // The number of commitments is the number of endorsements that `endorsingQuorum` requires.
+  const isNamed = members.includes(event.author) && claim.commitments.length >= threshold;
   return (
     claim.base === base.hash &&
     author?.kind === "guardian" &&
     isSignedBy(event, author.signingKey) &&
-    (isRecoveryKit(author) || base.keys.some((key) => equalBytes(key.groupKey, groupKey))) &&
+    (isRecoveryKit(author) ||
+      isNamed ||
+      base.keys.some((key) => equalBytes(key.groupKey, groupKey))) &&
     claim.commitments.every(isElement) &&
     provesFactor(shareStatement(claim, author.id), claim.proof)
   );

@@ -2,8 +2,14 @@
  * Reads from the ledger the proposals, consensus messages and votes on the next constitution
  * (membership configuration). The consensus itself is in `deliberation.ts`.
  */
-import { successionFault } from "../account/amendment.ts";
-import type { Constitution, FormerMember, GroupKey, Member } from "../account/constitution.ts";
+import { namesGuardians, successionFault } from "../account/amendment.ts";
+import type {
+  Constitution,
+  FormerMember,
+  GroupKey,
+  Member,
+  NamedGuardians,
+} from "../account/constitution.ts";
 import { isPayloadOf } from "../account/events.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -13,6 +19,7 @@ import { factsIn } from "./propose.ts";
 import { nextMove } from "./deliberation.ts";
 import type { ConsensusMove } from "./deliberation.ts";
 import { successorIn } from "../account/successor.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 
 /** A proposed change of members or keys, as passed to `policy.change`. @tier advanced */
 export interface Proposal {
@@ -26,6 +33,8 @@ export interface Proposal {
   readonly removed: readonly FormerMember[];
   /** The group keys that the proposal would add or change. */
   readonly keys: readonly GroupKey[];
+  /** Set if the proposal names the guardians who can recover the account without a key. It then changes nothing else. */
+  readonly guardians?: NamedGuardians;
   /**
    * Set if two of three devices remove the third as lost, without a quorum: the id of that device.
    * Approve only if it really is lost.
@@ -95,6 +104,7 @@ export function proposalOf(from: string, on: Constitution, next: Constitution): 
     added: next.members.filter((member) => !currentMemberEntries.has(show(member))),
     removed: next.former.filter(({ id }) => before.has(id)),
     keys: next.keys.filter((key) => !keys.has(show(key))),
+    ...(namesGuardians(on, next) && present({ guardians: next.guardians })),
   });
 }
 

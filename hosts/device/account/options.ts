@@ -158,7 +158,7 @@ export interface KeyChange {
   readonly proposer: string;
   /** The threshold keys that the proposed change affects. */
   readonly keys: readonly {
-    /** The key's name. */
+    /** The key's name, or `account data` if `entrust` names no key. */
     readonly keyset: string;
     /** The current holders and threshold, if any: the guardians for `entrust`, and otherwise the devices. */
     readonly before?: Sharing;

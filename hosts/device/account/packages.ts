@@ -269,11 +269,35 @@ export class Packages {
    */
   #isVouchedByDevice({ recordedBy, certificate }: GuardianPackage): boolean {
     const devices = idsOf(currentAndFormerDevices(this.#context.ledger));
-    if (devices.some((id) => recordedBy.has(id))) return true;
+    return (
+      devices.some((id) => recordedBy.has(id)) || this.dealtByDeviceAt(certificate) !== undefined
+    );
+  }
+
+  /** Returns the epoch of the package's dealing, if the ledger shows that one of the account's devices has led it. */
+  dealtByDeviceAt(certificate: PackageCertificate): number | undefined {
+    const { ledger } = this.#context;
     const session = this.resharings.get(certificate.session);
-    const dealt =
-      session && devices.includes(session.leader) ? this.#certificateOf(session) : undefined;
-    return dealt !== undefined && equalBytes(encode(dealt), encode(certificate));
+    if (session === undefined || !idsOf(currentAndFormerDevices(ledger)).includes(session.leader))
+      return undefined;
+    const dealt = this.#certificateOf(session);
+    if (dealt === undefined || !equalBytes(encode(dealt), encode(certificate))) return undefined;
+    return ledger.events({ session: session.id, step: "Propose", authors: [session.leader] })[0]
+      ?.epoch;
+  }
+
+  /**
+   * Returns true if the certificate is valid, and for a key that the account has or had.
+   * @param note the hash of the note that has it
+   */
+  isCertified(note: string, certificate: PackageCertificate): boolean {
+    const shared = this.#verify(note, certificate);
+    return shared !== undefined && (this.isOfCurrentKey(shared) || this.#isOfReplacedKey(shared));
+  }
+
+  /** Returns true if `ofGuardians` has ranked this package. */
+  isKnown({ session }: PackageCertificate): boolean {
+    return this.#allOfGuardians().some(({ certificate }) => certificate.session === session);
   }
 
   #isOfReplacedKey({ keyset, groupKey }: PublicPackage): boolean {

@@ -50,6 +50,9 @@ export function pendingProposals(context: AccountContext): readonly PendingWork[
     return [
       ...added.map(({ id }) => ({ kind: "join", subject: id, waitingFor })),
       ...removed.map(({ id }) => ({ kind: "removal", subject: id, waitingFor })),
+      ...(proposal.guardians
+        ? [{ kind: "call", subject: "entrusting the account's data", waitingFor }]
+        : []),
     ];
   });
 }

@@ -38,6 +38,7 @@ import { kitVerdicts, kitsOf } from "./kit-records.ts";
 import { packageHash as hashOf, publicPackageOf } from "../../../protocols/shared-key.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { cooldownOfKit, isKitId } from "../../../runtime/account/kit.ts";
+import { ACCOUNT_DATA } from "./recovery/stand-in.ts";
 
 export type RecoveryAttempt = LoggedSession<RecoveryParams>;
 
@@ -116,12 +117,18 @@ export class RecoveryLog {
 
   /**
    * Returns true if the recovery is committed, and its dealers include a threshold of the current
-   * guardians who hold the key, or it is by a present kit whose cooldown has been respected.
+   * guardians who hold the key or whom the constitution names, or it is by a present kit whose cooldown has been respected.
    */
   isAuthentic(attempt: RecoveryAttempt): boolean {
     if (!this.isCommitted(attempt)) return false;
     if (this.isByKit(attempt)) return this.#isByPresentKit(attempt) && !this.awaitsVerdict(attempt);
-    const shared = this.#packages.ofGuardians(this.keysetOf(attempt) ?? "");
+    const keyset = this.keysetOf(attempt) ?? "";
+    if (keyset === ACCOUNT_DATA) {
+      const { members = [], threshold = 1 } =
+        this.#context.ledger.state.constitution.guardians ?? {};
+      return this.dealersOf(attempt).filter((id) => members.includes(id)).length >= threshold;
+    }
+    const shared = this.#packages.ofGuardians(keyset);
     if (shared === undefined) return false;
     // The guardians may have been given new shares since the recovery attempt. Those that dealt in
     // it must then also meet the new threshold.

@@ -1,16 +1,37 @@
 /**
  * The types of the ledger notes through which an account's devices share secrets. A *data key* is a
  * symmetric key that encrypts the account's data, and is replaced when a device is removed. Its
- * *escrow* is a copy encrypted to a threshold key, which guardians can recover if all devices are
- * lost.
+ * *escrow* consists of the pieces from which guardians can recover it if all devices are lost.
  */
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import type { NoteType } from "../../../runtime/ledger/notes.ts";
-import { bytes, deviceId, integer, list, record, text } from "../../../runtime/schema.ts";
+import { bytes, deviceId, integer, list, optional, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 import { voterIds } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
+import { MAX_MEMBERS } from "../../../runtime/account/constitution-schema.ts";
+import { EVENT_HASH } from "../../../runtime/event/envelope.ts";
+
+/** The public side of a batch of data keys that is split among guardians. */
+export interface Split {
+  readonly ids: readonly string[];
+  /** The guardians, sorted. */
+  readonly members: readonly string[];
+  readonly threshold: number;
+  /** The hash of each guardian's piece. */
+  readonly hashes: readonly Uint8Array[];
+  /** The data keys, encrypted under the secret that the pieces share. */
+  readonly ciphertext: Uint8Array;
+}
+
+/** How much of the account a device knew: its constitution's height, and the serial of the latest voucher. */
+export interface Basis {
+  readonly height: number;
+  readonly serial: number;
+}
+
+export const MAX_SPLIT_KEYS = 128;
 
 export interface SecretRecords {
   /**
@@ -29,15 +50,33 @@ export interface SecretRecords {
   readonly NewDataKey: { readonly id: string; readonly generation: string };
   /** The devices that had been removed when the author generated this data key. */
   readonly WithheldDataKey: { readonly id: string; readonly from: readonly string[] };
-  /** A data key, encrypted to the `RecipientKey` of the device `to`. */
+  /** Data keys that must encrypt nothing more, and the failed recovery that is the cause, if any. */
+  readonly RetiredDataKeys: { readonly ids: readonly string[]; readonly recovery?: string };
+  /** A data key, encrypted to the `RecipientKey` of the device `to`. For version 0.6 and later, a `Basis` follows the key. */
   readonly WrappedDataKey: {
     readonly id: string;
     readonly to: string;
     readonly sealed: Uint8Array;
   };
+  /** The piece of the guardian `to`, encrypted to its `RecipientKey`. */
+  readonly EscrowPiece: {
+    readonly split: Split;
+    readonly basis: Basis;
+    readonly to: string;
+    readonly sealed: Uint8Array;
+  };
+  /** The author's piece of a batch, encrypted to the new device of a recovery. */
+  readonly ReleasedPiece: {
+    readonly recovery: string;
+    readonly batch: string;
+    readonly to: string;
+    readonly sealed: Uint8Array;
+  };
+  /** The recovery's new device lacks a data key, and asks the guardians that have not released their pieces. */
+  readonly AwaitsPieces: { readonly recovery: string };
   /**
-   * An escrow: a data key (`sealed`), encrypted to the public key `groupKey` of a threshold key
-   * that a recovery restores. `ephemeral` is the encryption's Diffie-Hellman public key, and
+   * An escrow of version 0.5 or earlier: a data key (`sealed`), encrypted to the public key
+   * `groupKey` of a threshold key that a recovery restores. `ephemeral` is the encryption's Diffie-Hellman public key, and
    * `proof` shows that the author knows its discrete logarithm.
    */
   readonly EscrowedDataKey: {
@@ -48,7 +87,7 @@ export interface SecretRecords {
     readonly sealed: Uint8Array;
   };
   /**
-   * The author's partial decryption of an escrow, sealed to the device `to`. `subject` identifies
+   * The author's partial decryption of such an escrow, sealed to the device `to`. `subject` identifies
    * the escrow and the key package.
    */
   readonly DecryptionShare: {
@@ -90,13 +129,33 @@ export interface SecretRecords {
 
 const id = text({ matches: /^[0-9a-f]{32}$/ });
 const sealed = bytes({ max: 2048 });
+const hash = text({ matches: EVENT_HASH });
+const split = record<Split>({
+  ids: list(id, { max: MAX_SPLIT_KEYS }),
+  members: list(deviceId, { max: MAX_MEMBERS }),
+  threshold: integer({ min: 1, max: MAX_MEMBERS }),
+  hashes: list(bytes(32), { max: MAX_MEMBERS }),
+  ciphertext: bytes(),
+});
+
+export const basis: Schema<Basis> = record<Basis>({
+  height: integer({ min: 0 }),
+  serial: integer({ min: 0 }),
+});
 
 const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Type]> } = {
   RetiresReplacedKeys: record({}),
   RecipientKey: record({ key: bytes(SEALING_KEY_BYTES) }),
   NewDataKey: record({ id, generation: text() }),
   WithheldDataKey: record({ id, from: list(deviceId) }),
+  RetiredDataKeys: record<SecretRecords["RetiredDataKeys"]>({
+    ids: list(id),
+    recovery: optional(hash),
+  }),
   WrappedDataKey: record({ id, to: deviceId, sealed }),
+  EscrowPiece: record({ split, basis, to: deviceId, sealed }),
+  ReleasedPiece: record({ recovery: hash, batch: hash, to: deviceId, sealed }),
+  AwaitsPieces: record({ recovery: hash }),
   EscrowedDataKey: record({
     id,
     groupKey: bytes(32),
@@ -126,7 +185,11 @@ export const secretNotes: {
   RecipientKey: secretNoteType("RecipientKey"),
   NewDataKey: secretNoteType("NewDataKey"),
   WithheldDataKey: secretNoteType("WithheldDataKey"),
+  RetiredDataKeys: secretNoteType("RetiredDataKeys"),
   WrappedDataKey: secretNoteType("WrappedDataKey"),
+  EscrowPiece: secretNoteType("EscrowPiece"),
+  ReleasedPiece: secretNoteType("ReleasedPiece"),
+  AwaitsPieces: secretNoteType("AwaitsPieces"),
   EscrowedDataKey: secretNoteType("EscrowedDataKey"),
   DecryptionShare: secretNoteType("DecryptionShare"),
   StoredLink: secretNoteType("StoredLink"),

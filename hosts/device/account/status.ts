@@ -25,6 +25,7 @@ import { separatedSince, switchesOf } from "./recovery-set/relay-switches.ts";
 import type { Standing } from "./standing.ts";
 import type { KitStatus } from "./kit-services.ts";
 import { kitWithKeysOr } from "./advice.ts";
+import { escrowSharing } from "./secrets/escrow-sharing.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
 export interface KeyStatus extends Sharing {
@@ -101,10 +102,12 @@ export interface AccountStatus {
   /** The account's threshold keys. */
   readonly keys: readonly KeyStatus[];
   /**
-   * True if one of the `kits` is recoverable. Also true if at least one key is entrusted, and the
-   * guardians can recover every entrusted key and all encrypted data.
+   * True if one of the `kits` is recoverable. Also true if, after `entrust`, the guardians can
+   * recover the account, every entrusted key and all encrypted data.
    */
   readonly recoverable: boolean;
+  /** The guardians that get pieces of the data keys, and how many of them can open the data. Absent until `entrust`. */
+  readonly escrow?: Sharing;
   /** The guardians, and whether each has to come online. */
   readonly guardians: readonly GuardianStatus[];
   /** The recovery kits that have not been revoked. */
@@ -125,6 +128,8 @@ export async function statusOf(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
   const report = await context.kits.report();
+  // `Rewrap` reports a damaged file.
+  await rewrap.keys.all().catch(() => undefined);
   const isMember = context.standing().membership !== "removed";
   const attempts = recoveryStatus(context);
   const open = attempts.filter(({ state }) => state === "open");
@@ -164,12 +169,15 @@ export async function statusOf(
   const recoverable =
     kits.some((kit) => kit.recoverable) ||
     (isUpToDate &&
-      entrusted.length > 0 &&
+      (entrusted.length > 0 || recoverySet.isAcknowledgedByNamed()) &&
       entrusted.every((key) => key.recoverable) &&
-      (await rewrap.isEscrowed()));
+      rewrap.escrow.isComplete());
   const guardians = guardiansOf(ledger).map((id) => ({
     id,
-    ...present({ behindSince: recoverySet.behindSince(id) ?? entrusting.neededSince(id) }),
+    ...present({
+      behindSince:
+        recoverySet.behindSince(id) ?? entrusting.neededSince(id) ?? rewrap.escrow.neededSince(id),
+    }),
   }));
   return {
     standing: context.standing().name,
@@ -178,6 +186,7 @@ export async function statusOf(
       recoverable: key.recoverable || (isUpToDate && report.keysets.includes(key.keyset)),
     })),
     recoverable,
+    ...present({ escrow: escrowSharing(context) }),
     guardians,
     kits,
     recoveries: attempts,

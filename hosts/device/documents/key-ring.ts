@@ -7,7 +7,9 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { KeyContext } from "../account/key-change/context.ts";
-import type { Escrow } from "../account/secrets/escrow.ts";
+import { batchesIn } from "../account/secrets/batches.ts";
+import type { OldEscrow } from "../account/secrets/old-escrow.ts";
+import { awaitedBatches } from "../account/secrets/released-pieces.ts";
 import { dueSharing, isLost } from "../account/key-change/targets.ts";
 import { voterIds } from "../account/calls.ts";
 import { SECRETS_SESSION, readRecords } from "../account/secret-records.ts";
@@ -47,7 +49,7 @@ export class KeyRing {
   /** The ids of the data keys that the ledger mentions and this device lacks, joined by commas. */
   #missingIds = "";
   /**
-   * True if a missing data key will arrive eventually, from another device or after a resharing.
+   * True if a missing data key will arrive eventually, from another device, from guardians or after a resharing.
    */
   #expectsMoreKeys = true;
   /** The number of data keys that the ledger had announced when the keys were last loaded. */
@@ -164,18 +166,22 @@ export class KeyRing {
     this.lostIds = idsOfUsedLogs(context).filter(
       (id) => !held.has(id) && heldByOthers.every((one) => one.id !== id),
     );
-    // After a recovery, an escrowed data key can be opened only once its threshold key has been
+    // After a recovery, an escrow of version 0.5 can be opened only once its threshold key has been
     // reshared, which can take days.
     const awaitsResharing = ledger.state.constitution.keys.some(
       ({ keyset, groupKey }) =>
         escrowed.some((one) => equalBytes(one.groupKey, groupKey)) &&
         dueSharing(context, keyset) !== undefined,
     );
-    const missing = [...new Set([...heldByOthers, ...escrowed].map(({ id }) => id))].join();
+    const inPieces = batchesIn(ledger)
+      .filter(({ recipients, threshold }) => recipients.length >= threshold)
+      .flatMap(({ ids }) => ids.filter((id) => !held.has(id)));
+    const awaitsPieces = awaitedBatches(context).some(({ ids }) => ids.some((id) => !held.has(id)));
+    const missing = [...new Set([...idsOf([...heldByOthers, ...escrowed]), ...inPieces])].join();
     // Restart the wait for missing keys while a resharing is awaited and when it ends, since
     // decrypting their escrowed copies only begins then.
     if (this.#expectsMoreKeys && heldByOthers.length === 0) this.#missingSince = time.epoch();
-    this.#expectsMoreKeys = heldByOthers.length > 0 || awaitsResharing;
+    this.#expectsMoreKeys = heldByOthers.length > 0 || awaitsResharing || awaitsPieces;
     this.holders = voters.filter(
       (id) => id !== device.id && heldByOthers.some(({ to }) => to === id),
     );
@@ -188,13 +194,13 @@ export class KeyRing {
 }
 
 /**
- * Returns the escrows (data keys encrypted to a threshold key) that can still be opened, omitting
+ * Returns the escrows of version 0.5 (data keys encrypted to a threshold key) that can still be opened, omitting
  * those whose threshold key was lost with its devices.
  */
 async function openableEscrows(
   context: KeyContext,
-  escrows: readonly Escrow[],
-): Promise<readonly Escrow[]> {
+  escrows: readonly OldEscrow[],
+): Promise<readonly OldEscrow[]> {
   if (escrows.length === 0) return [];
   const keys = [
     ...context.ledger.state.constitution.keys.filter(({ keyset }) => !isLost(context, keyset)),

@@ -6,7 +6,6 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
-import { isRecoverableWith } from "../account/secrets/escrow-steps.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { Eviction } from "./eviction.ts";
 import type { Positions } from "./journal.ts";
@@ -99,7 +98,7 @@ export class DocumentLogs {
 
   /**
    * True if the device has read the account's events from the relay, and has followed every removal
-   * that the relay knows of.
+   * and loss that the relay knows of.
    */
   get knowsMembers(): boolean {
     const { relay, account } = this.#openDevice;
@@ -199,7 +198,7 @@ export class DocumentLogs {
    * removal), since the removed device could delete that log.
    */
   #shouldKeepOldLogs(id: string): boolean {
-    if (isRecoverableWith(this.#openDevice.account, id)) return false;
+    if (this.#openDevice.account.rewrap.escrow.isRecoverableWith(id)) return false;
     const positions = Object.values(this.#positions().logs);
     return positions.every(({ bytes, fenced }) => bytes === 0 || fenced.length === 0);
   }

@@ -19,7 +19,6 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { batches } from "../../../runtime/ledger/sync/batches.ts";
 import { backoff } from "../../../runtime/time/backoff.ts";
 import { onlineMembers } from "../account/context.ts";
-import { isRecoverableWith } from "../account/secrets/escrow-steps.ts";
 import { writeRecord } from "../account/secret-records.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { isRetired } from "./authors.ts";
@@ -414,14 +413,11 @@ export class Uploader {
    */
   #isKeyEscrowed(): boolean {
     const { open, logs } = this.#options;
-    const { packages, recoverySet } = open.account;
-    if (!isWrappedForKits(open, logs.current?.key.id ?? "") || hasUnsentKit(open.account))
-      return false;
+    const id = logs.current?.key.id ?? "";
+    if (!isWrappedForKits(open, id) || hasUnsentKit(open.account)) return false;
     return (
       open.relay?.accountChannel.storedSets.isComplete === true ||
-      open.ledger.state.constitution.keys
-        .flatMap(({ keyset }) => packages.recoverable(keyset) ?? [])
-        .some((shared) => recoverySet.isAcknowledgedFor(shared))
+      open.account.rewrap.escrow.isAcknowledged(id)
     );
   }
 
@@ -446,7 +442,9 @@ export class Uploader {
   #awaitsGuardians(): boolean {
     const { open, logs } = this.#options;
     if (logs.old.every(({ bytes }) => bytes === 0)) return false;
-    return logs.keepsOld || !isRecoverableWith(open.account, logs.current?.key.id ?? "");
+    return (
+      logs.keepsOld || !open.account.rewrap.escrow.isRecoverableWith(logs.current?.key.id ?? "")
+    );
   }
 
   async #postDetached(log: DocumentLog): Promise<boolean> {

@@ -167,8 +167,8 @@ export class AccountDevice {
   }
 
   /**
-   * Gives guardians shares of one or more keys, with which a threshold of them can recover the account. Waits up to
-   * two weeks for guardians that are offline.
+   * Lets a threshold of these guardians recover the account, its data and the named keys, of which they get shares.
+   * If there are keys, it waits up to two weeks for guardians that are offline.
    *
    * @param devices overrides `guardians.devices`
    * @throws ProtocolError `InvalidInput` for a member that is not a guardian

@@ -257,7 +257,7 @@ export class Home {
    * On a guardian: makes a code for the owner's new device, and recovers the account for the device that joins with it.
    *
    * @param lost defaults to all devices with a vote
-   * @throws ProtocolError `InvalidState` if this device was not entrusted with a share
+   * @throws ProtocolError `InvalidState` if no `entrust` has named this guardian
    */
   async recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
     return this.#open.invitations.recover(lost, options);
@@ -365,7 +365,10 @@ export class Home {
     return this.#callWhenReady((account) => account.keyChanges.removeDevice(id, options), options);
   }
 
-  /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
+  /**
+   * Lets `threshold` of these guardians recover the account, its data and the named keys, of which they get shares.
+   * With an empty list of keys, the guardians need not be online, and a quorum must agree.
+   */
   async entrust(
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,

@@ -33,6 +33,7 @@ import {
   untilRead,
 } from "../context/waits.ts";
 import { requireNames } from "../account/sharing.ts";
+import { hasPieces } from "../account/secrets/batches.ts";
 
 /** Options of `Home.invite` and `Home.recover`. @tier everyday */
 export interface InviteOptions {
@@ -76,7 +77,7 @@ export class DeviceInvitations {
     await ready(open, options.signal);
     open.require("inviting");
     await requireVotes(open.account, "inviting", options.signal);
-    return this.#createInvitation(options, async ({ id, signingKey, votingKey }, pending) => {
+    return this.#createInvitation(kind, options, async ({ id, signingKey, votingKey }, pending) => {
       const card = { id, signingKey };
       const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
       await this.#approve(member, pending);
@@ -132,7 +133,7 @@ export class DeviceInvitations {
     await open.account.sponsor.requireCurrent(lost, options.signal);
     /** The new device's voting key by its id, filled in when the device joins. */
     const add: Record<string, VotingKey> = {};
-    const invitation = await this.#createInvitation(options, async (member, pending) => {
+    const invitation = await this.#createInvitation("device", options, async (member, pending) => {
       await requireRelayRead(open);
       await this.#approve(member, pending);
       // Withdraw from any earlier attempt, which also drops its new device from this roster.
@@ -246,6 +247,7 @@ export class DeviceInvitations {
    * code, and must make it a member or throw.
    */
   async #createInvitation(
+    kind: Member["kind"],
     { lifetime = "3d", signal }: InviteOptions,
     admit: InviteContext["admit"],
   ): Promise<DeviceInvitation> {
@@ -267,6 +269,9 @@ export class DeviceInvitations {
       access: relayAccess(options, storage.disk),
       roster: () => ledger.state.roster,
       dataKeysFor: (id) => dataKeysFor(open, id),
+      refusesVersion5: () =>
+        ledger.state.constitution.guardians !== undefined ||
+        (kind === "device" && hasPieces(ledger)),
       onError: options.onError,
     });
     this.#invitations.add(invitation);
@@ -282,7 +287,7 @@ export class DeviceInvitations {
  */
 async function dataKeysFor(open: DeviceContext, id: string): Promise<Uint8Array | undefined> {
   // Hand over no keys if the key file is damaged, which the account reports itself.
-  const keys = await open.account.dataKeys.handover().catch(() => undefined);
+  const keys = await open.account.rewrap.handover().catch(() => undefined);
   return voterIds(open).includes(id) ? keys : undefined;
 }
 

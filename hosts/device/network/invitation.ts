@@ -42,8 +42,11 @@ interface Welcome {
   readonly height: number;
   /** The inviter's one-time public key, to which the request is sealed. */
   readonly key: Uint8Array;
-  /** Makes a joining device older than 0.5 stop as `Outdated`, before the account votes on it. Version 0.5 can leave it out. */
-  readonly version?: 2 | undefined;
+  /**
+   * Makes a joining device stop as `Outdated` before the account votes on it: 2 if it is older than
+   * 0.5, and 3 if it is older than 0.6. Version 0.5 can leave it out.
+   */
+  readonly version?: 2 | 3 | undefined;
 }
 
 /**
@@ -86,7 +89,7 @@ const LIMITS = { maxBytes: 2 * MAX_ROSTER_BYTES, maxDepth: 4 };
 const welcome = record<Welcome>({
   height: integer({ min: 1 }),
   key: bytes(SEALING_KEY_BYTES),
-  version: optional(oneOf(2)),
+  version: optional(oneOf(2, 3)),
 });
 const request = record<Request>({
   card: record<JoinerKeys>({
@@ -120,6 +123,8 @@ export interface InviteContext {
    * online.
    */
   readonly dataKeysFor: (id: string) => Promise<Uint8Array | undefined>;
+  /** Returns true if version 0.5 could not read the constitution, or would encrypt the data keys to threshold keys. */
+  readonly refusesVersion5: () => boolean;
   /** Has the account approve and add the new device. */
   readonly admit: (
     member: Required<DeviceMember>,
@@ -266,7 +271,7 @@ function requireCapacity(roster: AccountRoster): void {
 
 interface JoinRequestContext extends Pick<
   InviteContext,
-  "device" | "relay" | "roster" | "time" | "dataKeysFor"
+  "device" | "relay" | "roster" | "time" | "dataKeysFor" | "refusesVersion5"
 > {
   readonly key: Uint8Array;
   /** The secret half of the invitation's one-time key `key`, which decrypts the join request. */
@@ -286,7 +291,8 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
   const { device, relay, roster, time, key, opening: oneTimeSecret, take } = receiving;
   const inbox = Inbox.of(channel);
   const { constitution } = roster();
-  const hello = encode({ height: constitution.height + 1, key, version: 2 });
+  const version = receiving.refusesVersion5() ? 3 : 2;
+  const hello = encode({ height: constitution.height + 1, key, version });
   const sealed = {
     info: INFO,
     aad: key,

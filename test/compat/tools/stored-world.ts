@@ -12,9 +12,13 @@ interface StoredWorld {
   readonly disks: readonly (readonly [string, Backup])[];
 }
 
-export function storeWorld({ clock, relay, devices }: World, file: string): void {
+function stateOf({ clock, relay, devices }: World): StoredWorld {
   const disks = [...devices].map(([name, { disk }]) => [name, disk.backup()] as const);
-  const stored: StoredWorld = { now: clock.now, relay: relay.dump(), disks };
+  return { now: clock.now, relay: relay.dump(), disks };
+}
+
+export function storeWorld(world: World, file: string): void {
+  const stored = stateOf(world);
   // The holder has the value as it was before `Buffer.toJSON`.
   const text = JSON.stringify(stored, function (this: Record<string, unknown>, key) {
     const value = this[key];
@@ -26,14 +30,23 @@ export function storeWorld({ clock, relay, devices }: World, file: string): void
 
 /** All devices are closed. The seed is new, so that no device draws the same random bytes again. */
 export function loadWorld(file: URL): World {
-  const { now, relay, disks }: StoredWorld = JSON.parse(
+  const stored: StoredWorld = JSON.parse(
     brotliDecompressSync(readFileSync(file)).toString(),
     (_, value: { readonly hex?: string; readonly pairs?: [string, unknown][] }) => {
       if (value.hex !== undefined) return fromHex(value.hex);
       return value.pairs === undefined ? value : new Map(value.pairs);
     },
   );
-  const world = new World("loaded");
+  return worldOf(stored, "loaded");
+}
+
+/** Like storing and loading it, so that a test can try a disaster and then go on without it. */
+export function copyWorld(world: World): World {
+  return worldOf(structuredClone(stateOf(world)), `copy at ${world.clock.now}`);
+}
+
+function worldOf({ now, relay, disks }: StoredWorld, seed: string): World {
+  const world = new World(seed);
   world.clock.now = now;
   world.relay.load(relay);
   for (const [name, disk] of disks) world.restore(name, disk, { isImage: true });

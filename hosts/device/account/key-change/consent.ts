@@ -107,7 +107,7 @@ export class Consent {
     const { ledger, policy, signal: closing } = this.#context;
     const signal = anySignal([closing, question.signal]);
     const known =
-      proposal.added.length === 0
+      proposal.added.length === 0 && proposal.guardians === undefined
         ? await this.#lookUpAfterSync(proposal.from, { signal }, () =>
             this.#voteWithoutAsking(proposal),
           ).catch((error: unknown) => {
@@ -118,6 +118,8 @@ export class Consent {
     if (known !== undefined) return known;
     const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
     const verdict = await askWhileWanted({ ledger, signal, isLate }, async (asking) => {
+      if (proposal.guardians !== undefined)
+        return this.#question.askAboutData(proposal.from, proposal.guardians, asking);
       let answer = await askPolicy(policy, "change", proposal, asking);
       for (const kit of proposal.added.filter(isRecoveryKit))
         if (answer.accepted)

@@ -15,7 +15,7 @@ import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/conte
 import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { Proposal } from "../../../../runtime/index.ts";
-import type { KeyChange } from "../options.ts";
+import type { KeyChange, Sharing } from "../options.ts";
 import type { GuardianPackage } from "../packages.ts";
 import { askPolicy } from "../policy.ts";
 import { isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
@@ -26,6 +26,7 @@ import type { Answer } from "./quorums.ts";
 import { holdersOf, dealersFor } from "./targets.ts";
 import { isKitId } from "../../../../runtime/account/kit.ts";
 import { mayHideLaterPlan } from "./superseded.ts";
+import { ACCOUNT_DATA } from "../recovery/stand-in.ts";
 
 export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };
@@ -81,6 +82,17 @@ export class PlanQuestion {
         };
     }
     return answer;
+  }
+
+  /** Asks about the guardians that `entrust([], …)` names, as about those of a key. */
+  askAboutData(proposer: string, after: Sharing, asking: Asking): Promise<Verdict> {
+    const { policy, ledger } = this.#context;
+    const keyset = ACCOUNT_DATA;
+    if (policy?.keyChange === undefined)
+      return askPolicy(policy, "reshare", { ...after, keyset, proposer, replaces: false }, asking);
+    const keys = [{ keyset, after, ...present({ before: ledger.state.constitution.guardians }) }];
+    const change = { operation: "entrust", proposer, keys, remove: [] } as const;
+    return askPolicy(policy, "keyChange", change, asking);
   }
 
   /**

@@ -11,7 +11,6 @@
  * device that proposed it. The `reconciler` calls `#dueDealings` and `#dueRestarts` repeatedly, and
  * runs the work that they return.
  */
-import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
@@ -49,6 +48,7 @@ import { postpone, postponedGuardians } from "../key-change/postponed.ts";
 import { openedStep } from "../../../../runtime/event/record.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { ON_MEMBERS } from "../follow-up.ts";
+import { chosenGuardians } from "../secrets/escrow-sharing.ts";
 
 /** Epochs without progress after which a device restarts its own automatic dealing. */
 const RESTART_AFTER = 2 * WEEK;
@@ -101,12 +101,6 @@ export class Entrusting {
    * of one of the keys.
    */
   async draft(keysets: readonly string[], guardians: Sharing): Promise<Draft> {
-    if (keysets.length === 0)
-      throw new ProtocolError({
-        code: "InvalidInput",
-        what: "there is no key to entrust",
-        todo: "Name a key that makeKey has generated",
-      });
     for (const keyset of keysets) await sourceShare(this.#context, keyset);
     return {
       operation: "entrust",
@@ -370,7 +364,8 @@ export class Entrusting {
   #dueGuardians(keyset: string): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const current = packages.ofGuardians(keyset);
-    const lastChosen = current ?? this.#guardiansFromKeyGeneration(keyset);
+    const lastChosen =
+      chosenGuardians(this.#context, keyset) ?? this.#guardiansFromKeyGeneration(keyset);
     if (lastChosen === undefined || isStranded(this.#context, keyset)) return undefined;
     const remaining = withoutFormer(ledger, lastChosen);
     const { threshold } = remaining;

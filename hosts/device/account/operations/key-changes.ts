@@ -39,6 +39,7 @@ import type { Execution } from "../key-change/plan-steps.ts";
 import type { Draft } from "../key-change/planning.ts";
 import { Proposer } from "../key-change/proposer.ts";
 import { KeyGeneration } from "./keygen.ts";
+import { nameGuardians } from "./name-guardians.ts";
 
 export class KeyChanges {
   readonly consent: Consent;
@@ -122,12 +123,20 @@ export class KeyChanges {
   ): Promise<void> {
     requireMembers(guardians);
     if (Array.isArray(keysets)) requireNames("keysets", keysets);
+    if (Array.isArray(keysets) && keysets.length === 0) return this.#entrustData(guardians);
     return this.#propose(
       () => this.entrusting.draft([keysets].flat(), guardians),
       guardians,
       undefined,
       devices,
     );
+  }
+
+  async #entrustData(guardians: Sharing & KeyChangeOptions): Promise<void> {
+    const context = this.#context;
+    requireStanding(context, "a change of keys or members");
+    await this.#proposer.enqueue(() => nameGuardians(context, guardians), guardians.signal);
+    await this.#rewrap.settle();
   }
 
   /**

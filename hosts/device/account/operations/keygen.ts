@@ -33,6 +33,7 @@ import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import { requireRemovable } from "../removable.ts";
 import { postponedGuardians } from "../key-change/postponed.ts";
+import { chosenGuardians } from "../secrets/escrow-sharing.ts";
 
 const MAX_KEYS = 16;
 
@@ -74,7 +75,7 @@ export class KeyGeneration {
   /**
    * Validates a `makeKey` call, and drafts the change for the other devices' consent. Unless
    * `entrust` is false, the new key also goes to the guardians of `dkd` (the key behind `derive`),
-   * or else of the first other key that guardians hold.
+   * or else of the first other key that guardians hold, or else to those of the constitution.
    */
   draftNew(keyset: string, { entrust = true, ...sharing }: NewKey): Draft {
     const { keys, ledger } = this.#context;
@@ -98,7 +99,9 @@ export class KeyGeneration {
       });
     }
     this.#requireSelf(sharing);
-    const guardians = entrust ? this.#guardiansOf(["dkd", ...existing]) : undefined;
+    const named = ledger.state.constitution.guardians;
+    const ofData = named && named.members.length >= named.threshold ? named : undefined;
+    const guardians = entrust ? (this.#guardiansOf(["dkd", ...existing]) ?? ofData) : undefined;
     return {
       operation: "make",
       keys: [{ keyset, ...sharingOf(sharing), ...present({ guardians }) }],
@@ -236,7 +239,10 @@ export class KeyGeneration {
     const { packages, ledger } = this.#context;
     const [shared] = keysets.flatMap((keyset) => packages.held(keyset) ?? []);
     if (shared === undefined) return undefined;
-    const { members, threshold } = withoutFormer(ledger, shared);
+    const { members, threshold } = withoutFormer(
+      ledger,
+      chosenGuardians(this.#context, shared.keyset) ?? shared,
+    );
     const postponed = postponedGuardians(this.#context, shared.keyset);
     return { members: [...new Set([...members, ...postponed])], threshold };
   }

@@ -52,6 +52,8 @@ import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 import { kitMembers } from "../kit-records.ts";
+import { ACCOUNT_DATA, shareToDeal } from "../recovery/stand-in.ts";
+import { GuardianPieces } from "../secrets/guardian-pieces.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
@@ -68,6 +70,7 @@ export class Recoveries {
   readonly admission: SponsorAdmission;
   readonly #context: KeyContext;
   readonly #resharings: Resharings;
+  readonly #pieces: GuardianPieces;
   /** The epoch at which this device was opened. */
   readonly #startedAt: number;
 
@@ -76,7 +79,8 @@ export class Recoveries {
     this.#resharings = resharings;
     this.#startedAt = context.time.epoch();
     this.admission = new SponsorAdmission(context);
-    this.outcomes = new RecoveryOutcomes(context);
+    this.outcomes = new RecoveryOutcomes(context, rewrap);
+    this.#pieces = new GuardianPieces(context);
     this.completion = new RecoveryCompletion(context, resharings, rewrap);
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
   }
@@ -107,13 +111,15 @@ export class Recoveries {
       confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
       approve: () => this.#mayDeal(session()),
       mayReceive: (asking) => this.#mayReceive(session(), asking),
-      // A recovery may deliver a share of a replaced key, which an ordinary resharing would refuse.
-      // That share is used only to open escrowed data keys.
-      save: (share) =>
-        keys.isReplaced(share.publicPackage) &&
-        !this.#resharings.hasWritten(session(), "Acknowledge")
+      save: (share) => {
+        if (share.publicPackage.keyset === ACCOUNT_DATA) return undefined;
+        // A recovery may deliver a share of a replaced key, which an ordinary resharing would refuse.
+        // That share is used only to open the escrows of version 0.5.
+        return keys.isReplaced(share.publicPackage) &&
+          !this.#resharings.hasWritten(session(), "Acknowledge")
           ? shares.save(share)
-          : this.#resharings.inputs(key, session()).save(share),
+          : this.#resharings.inputs(key, session()).save(share);
+      },
       ...present({ key, publicVotingKey: await votingKeyMade(device) }),
     };
   }
@@ -184,7 +190,7 @@ export class Recoveries {
    * Decides whether this guardian deals (hands over) its share after the cooldown. If it approved
    * before its last restart, it first waits briefly for any veto that it missed while offline.
    * Before agreeing, it publishes a signed endorsement of the recovery for the members that took no
-   * part.
+   * part, and releases its pieces of the data keys.
    */
   async #mayDeal(session: string): Promise<Verdict> {
     const { reconciler, recoveries, ledger, device } = this.#context;
@@ -201,6 +207,7 @@ export class Recoveries {
       return rejected("AccountChanged", SUPERSEDED);
     if (attempt === undefined || isVetoed(ledger, attempt)) return VETOED;
     await this.outcomes.endorse(attempt);
+    await this.#pieces.releaseIn(attempt);
     return accepted;
   }
 
@@ -224,7 +231,7 @@ export class Recoveries {
    * it. A committed attempt is joined only to finish steps that this device had begun.
    */
   async #respond(invitation: RecoveryInvitation): Promise<void> {
-    const { agent, recoveries, reconciler, shares, device, signal } = this.#context;
+    const { agent, recoveries, reconciler, device, signal } = this.#context;
     const { session, roles } = invitation;
     const attempt = recoveries.sessions.get(session.id);
     // `recoveries` omits a session that its sponsor did not open. Decline it, which on an owner's
@@ -243,7 +250,8 @@ export class Recoveries {
       if (roles.includes("sponsor")) await this.outcomes.markAdmitted(session.id);
       else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
     }
-    const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
+    const share = await shareToDeal(this.#context, session.params.packageHash);
+    const inputs = await this.inputs(share, () => session.id);
     if (recoveries.isByKit(attempt) && !signal.aborted)
       return this.#joinWithKit(invitation, attempt, inputs);
     if (roles.includes("seeker")) await noteJoin(this.#context, attempt);

@@ -1,8 +1,7 @@
 /**
  * Background work on data keys, the symmetric keys that encrypt the account's data. It *wraps*
- * every data key for every device (encrypts it to that device's public key), rotates the key after
- * a removal or `replaceKey`, and *escrows* the keys (encrypts them to the threshold keys that
- * guardians can recover).
+ * every data key for every device (encrypts it to that device's public key), splits it among the
+ * guardians, and generates a new one once the wrong parties could open the current one.
  */
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
 import { anySignal } from "../../../../runtime/time/signals.ts";
@@ -11,10 +10,22 @@ import { onlineMembers } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../follow-up.ts";
 import { DataKeys } from "../secrets/data-keys.ts";
-import type { DataKey, KeyKind } from "../secrets/data-keys.ts";
-import { EscrowSteps } from "../secrets/escrow-steps.ts";
-import type { Step } from "../secrets/escrow-steps.ts";
-import { publishRecipientKey, recipientKeys, sealTo, unseal } from "../secrets/recipients.ts";
+import type { DataKey, KeyKind, Step } from "../secrets/data-keys.ts";
+import { hasPieces } from "../secrets/batches.ts";
+import {
+  SPLITS_DATA_KEYS,
+  basisOf,
+  dueVoucher,
+  hasReached,
+  mustReadRelayFirst,
+  vouch,
+} from "../secrets/escrow-sharing.ts";
+import { Escrow } from "../secrets/escrow.ts";
+import { OldEscrows } from "../secrets/old-escrow-steps.ts";
+import { publishRecipientKey, recipientKeys } from "../secrets/recipients.ts";
+import { ReleasedPieces, dueDataKeys } from "../secrets/released-pieces.ts";
+import { awaitedUpgrades, stepToRetire } from "../secrets/retirement.ts";
+import { Wraps } from "../secrets/wraps.ts";
 import {
   SECRETS_SESSION,
   readRecords,
@@ -23,8 +34,8 @@ import {
 } from "../secret-records.ts";
 import { requireStanding } from "../refusal.ts";
 import { guardiansOf } from "../sharing.ts";
-import { kitsOf } from "../kit-records.ts";
-import { ON_VOTERS } from "../follow-up.ts";
+import { ON_MEMBERS, ON_VOTERS } from "../follow-up.ts";
+import { outdatedError } from "../../../../runtime/ledger/format-support.ts";
 
 /**
  * Epochs that the other devices wait for the first online device to rotate the data key. Two new
@@ -38,37 +49,53 @@ const SETTLE_WAIT = 10;
 
 export class Rewrap {
   readonly keys: DataKeys;
+  readonly escrow: Escrow;
   readonly #context: KeyContext;
-  readonly #escrow: EscrowSteps;
+  readonly #wraps: Wraps;
+  readonly #released: ReleasedPieces;
+  readonly #oldEscrows: OldEscrows;
   /** Runs tasks one at a time, so that two calls cannot both generate a key. */
   readonly #serialized = oneByOne();
-  /** Hashes of the wrapped (encrypted) data keys that this device has tried to decrypt. */
-  readonly #triedWraps = new Set<string>();
   /**
    * Counts completed runs. It is part of each work item's `subject`, so that new work does not
    * inherit the backoff of finished work.
    */
   #round = 1;
+  /** True if the last pass has left the escrow alone, because the relay had not been read. */
+  #awaitsRelay = false;
 
   constructor(context: KeyContext) {
     this.#context = context;
     this.keys = new DataKeys(context);
-    this.#escrow = new EscrowSteps(context, this.keys);
+    this.#wraps = new Wraps(context, this.keys);
+    this.#released = new ReleasedPieces(context, this.keys);
+    this.#oldEscrows = new OldEscrows(context, this.keys);
+    this.escrow = new Escrow(context, this.keys, this.#oldEscrows);
   }
 
   start(): void {
-    const { reconciler, ledger, signal } = this.#context;
+    const context = this.#context;
+    const { reconciler, ledger, signal } = context;
     reconciler.add({ kind: "rewrap", on: ON_VOTERS, due: () => this.#due() });
+    reconciler.add({ kind: "upgrade", on: ON_MEMBERS, due: () => dueUpgrades(context) });
+    reconciler.add({ kind: "restore", on: ON_MEMBERS, due: () => dueDataKeys(context) });
+    reconciler.add({
+      kind: "recovery-set",
+      on: ON_MEMBERS,
+      // The guardians do this work.
+      due: () => [],
+      pending: () => this.escrow.awaitedAcknowledgements(),
+    });
     const stop = ledger.subscribe(() => reconciler.wake(), { session: SECRETS_SESSION });
     anySignal([signal]).addEventListener("abort", stop, { once: true });
   }
 
   /**
    * Call this when more of the relay's messages have been read. A new device generates no data key
-   * before that, so this wakes the background work if there is still no current key.
+   * before that, and an upgraded one chooses no guardians.
    */
   noteRelayProgress(): void {
-    if (this.keys.currentIds().length === 0) this.#context.reconciler.wake();
+    if (this.keys.currentIds().length === 0 || this.#awaitsRelay) this.#context.reconciler.wake();
   }
 
   /**
@@ -78,6 +105,10 @@ export class Rewrap {
    * no documents to. A removed device can share no new key, so it keeps to its latest.
    */
   async currentKey(): Promise<DataKey> {
+    return this.#currentKey();
+  }
+
+  #currentKey(): Promise<DataKey> {
     return this.#serialized(async () => {
       if (this.#context.standing().membership === "removed") {
         const latest = (await this.keys.current()) ?? (await this.keys.all()).at(-1);
@@ -100,7 +131,10 @@ export class Rewrap {
     const { reconciler, recoverySet, ledger, time } = context;
     if (guardiansOf(ledger).length === 0 || context.standing().membership === "removed") return;
     const isSettled = async (): Promise<boolean> =>
-      this.keys.currentIds().length > 0 && (await this.isEscrowed()) && recoverySet.isDelivered();
+      this.keys.currentIds().length > 0 &&
+      (await this.#nextStep()) === undefined &&
+      recoverySet.isDelivered() &&
+      this.escrow.isDelivered();
     await reconciler.until(isSettled, { deadline: time.epoch() + SETTLE_WAIT });
   }
 
@@ -111,13 +145,30 @@ export class Rewrap {
     });
   }
 
-  /** Returns true if every data key of this device has been escrowed. */
-  async isEscrowed(): Promise<boolean> {
-    return this.#escrow.stepsToEscrow(await this.keys.all()).length === 0;
+  /** Encodes the data keys for a device that this one has invited. */
+  handover(): Promise<Uint8Array> {
+    const context = this.#context;
+    return this.keys.handover(hasPieces(context.ledger) ? basisOf(context).serial : 0);
+  }
+
+  /**
+   * On a device that is about to adopt a recovery: takes over the lost devices' notes on the escrow,
+   * which their removal can retract.
+   */
+  beforeAdopting(): Promise<void> {
+    const context = this.#context;
+    const own = [context.device.id];
+    return this.#serialized(async () => {
+      await this.keys.all();
+      for (const step of this.#released.stepsToOpen()) await step();
+      this.#released.keepUnopened();
+      for (let due = dueVoucher(context, own); due !== undefined; due = dueVoucher(context, own))
+        vouch(context, due);
+    });
   }
 
   async find(id: string): Promise<DataKey | undefined> {
-    return (await this.keys.all()).find((key) => key.id === id);
+    return (await this.keys.all()).find((key) => key.id === id) ?? this.#wraps.findEarly(id);
   }
 
   /** Returns the other devices for which the ledger has a wrapped copy of this data key. */
@@ -182,7 +233,7 @@ export class Rewrap {
     const isRotated = (): boolean => this.keys.currentIds().length > 0;
     const { reconciler, time } = this.#context;
     if (!(await reconciler.until(isRotated, { deadline: time.epoch() + delay })))
-      await this.currentKey();
+      await this.#currentKey();
   }
 
   async #runPendingSteps(): Promise<void> {
@@ -191,62 +242,42 @@ export class Rewrap {
   }
 
   /**
-   * Returns the next piece of work, or `undefined` if none is left. In order: announce that this
-   * device's version handles `replaceKey`, publish its public key, open the keys wrapped for it,
-   * wrap keys for the devices, write escrows, and open escrows.
+   * Returns the next piece of work, or `undefined` if none is left. A voucher precedes the wraps,
+   * which name it.
    */
   async #nextStep(): Promise<Step | undefined> {
     const context = this.#context;
-    const keys = await this.keys.all();
+    await this.keys.all();
     if (context.signal.aborted || context.standing().membership !== "voter") return undefined;
     if (!retiresReplacedKeys(context, context.device.id))
       return () => writeRecord(context, "RetiresReplacedKeys", {});
     if (!recipientKeys(context).has(context.device.id)) return () => publishRecipientKey(context);
     return (
-      this.#unwrapSteps(keys)[0] ??
-      this.#wrapSteps(keys)[0] ??
-      this.#escrow.stepsToEscrow(keys)[0] ??
-      (await this.#escrow.stepsToOpenEscrows())[0]
+      this.#wraps.stepsToUnwrap()[0] ??
+      this.#released.stepsToOpen()[0] ??
+      this.#nextEscrowStep() ??
+      this.#wraps.stepsToWrap()[0] ??
+      (await this.#oldEscrows.stepsToOpen())[0] ??
+      this.#released.stepToRequest()
     );
   }
 
-  #unwrapSteps(keys: readonly DataKey[]): readonly Step[] {
+  /** A device that may not know the present guardians leaves the escrow alone. */
+  #nextEscrowStep(): Step | undefined {
     const context = this.#context;
-    const held = new Set(keys.map(({ id }) => id));
-    return readRecords(context, "WrappedDataKey")
-      .filter(
-        ({ id, to, hash }) =>
-          to === context.device.id && !held.has(id) && !this.#triedWraps.has(hash),
-      )
-      .map(({ id, sealed, hash }) => async () => {
-        await this.keys.add(id, await unseal(context, id, sealed));
-        this.#triedWraps.add(hash);
-      });
+    this.#awaitsRelay = mustReadRelayFirst(context);
+    if (this.#awaitsRelay || !hasReached(context, { height: 0, serial: this.keys.requiredSerial }))
+      return undefined;
+    const voucher = dueVoucher(context);
+    if (voucher !== undefined) return () => vouch(context, voucher);
+    return stepToRetire(context, this.keys) ?? this.escrow.stepsToSplit()[0];
   }
+}
 
-  /**
-   * Returns a step for each data key that is not yet wrapped for some device. That includes this
-   * device, which may be restored from an older backup. Wraps written by a removed device are
-   * redone. A kit cannot report a wrong wrap, so every device makes its own for it.
-   */
-  #wrapSteps(keys: readonly DataKey[]): readonly Step[] {
-    const context = this.#context;
-    const wrapped = readRecords(context, "WrappedDataKey").filter(({ isByVoter }) => isByVoter);
-    const kits = new Map(
-      kitsOf(context.ledger).map(({ id, card }) => [id, card.payload.sealingKey]),
-    );
-    const done = new Set(
-      wrapped
-        .filter(({ to, author }) => !kits.has(to) || author === context.device.id)
-        .map(({ id, to }) => `${id} ${to}`),
-    );
-    return [...recipientKeys(context), ...kits].flatMap(([to, recipient]) =>
-      keys
-        .filter(({ id }) => !done.has(`${id} ${to}`) && !this.keys.isWithheld(id, to))
-        .map(({ id, key }) => async () => {
-          const sealed = await sealTo(context, recipient, id, key);
-          writeRecord(context, "WrappedDataKey", { id, to, sealed });
-        }),
-    );
-  }
+function dueUpgrades(context: KeyContext): readonly DueWork[] {
+  const waitingFor = awaitedUpgrades(context);
+  if (waitingFor.length === 0) return [];
+  const feature = "an escrow of the data keys that no threshold key opens";
+  const obstacle = outdatedError(feature, waitingFor, {}, SPLITS_DATA_KEYS);
+  return [{ subject: "data keys", waitingFor, obstacle }];
 }

@@ -29,6 +29,7 @@ import type { Recoveries } from "./recover.ts";
 import { kitOr } from "../advice.ts";
 import { requireStanding } from "../refusal.ts";
 import type { Standing } from "../standing.ts";
+import { standInShare } from "../recovery/stand-in.ts";
 
 /** A guardian that is left behind may still recover, since thieves may have made the change. */
 const GUARDIAN: readonly Standing[] = ["guardian", "left-behind"];
@@ -45,13 +46,13 @@ export class Sponsor {
   /**
    * Returns this guardian's share of the one key that the recovery session hands over. Throws
    * unless it has a share of some key that a threshold of guardians still hold. It prefers `dkd`.
-   * If the guardians hold only replaced keys, it picks
-   * the most recently replaced, which can decrypt the most of the account's data keys.
+   * Without a current key it takes the stand-in, or else the key that was replaced last, which opens
+   * the most of the escrows of version 0.5.
    */
   async #shareToRecover(): Promise<KeyShare> {
     const { ledger, packages, shares, keys } = this.#context;
     const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
-    if (keysets.length === 0) keys.require("dkd");
+    const standIn = standInShare(this.#context);
     let what = "this guardian has no share of any of the account's keys";
     const ageOf = (keyset: string): number => {
       const recorded = packages.ofGuardians(keyset);
@@ -69,12 +70,16 @@ export class Sponsor {
           ? withoutFormer(ledger, share.publicPackage).members
           : packages.holdersOf(recorded);
       const { threshold } = share.publicPackage;
-      if (holders.length >= threshold) return share;
+      if (holders.length >= threshold) return keys.isOwn(share) ? share : (standIn ?? share);
       what = `the ${keyset} key needs ${threshold} guardians, and is now held only by ${holders.join(", ")}`;
     }
+    if (standIn !== undefined) return standIn;
+    const named = ledger.state.constitution.guardians;
+    if (named?.members.includes(this.#context.device.id) === true)
+      what = `a recovery needs ${named.threshold} guardians, and only ${named.members.join(", ")} are left`;
     throw keys.stateError(
       what,
-      kitOr(this.#context, "Ask another guardian, or call entrust on a device that holds the key"),
+      kitOr(this.#context, "Ask another guardian, or call entrust on one of the account's devices"),
     );
   }
 

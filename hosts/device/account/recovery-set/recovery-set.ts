@@ -1,11 +1,11 @@
 /**
  * Tracks whether the guardians have the *recovery set*, the data that a recovery needs besides
  * their shares. It consists of the membership and of notes that devices write, here called
- * *records*: escrowed data keys, links to other accounts, recent counter and lock values, lowered
+ * *records*: the escrows of version 0.5, links to other accounts, recent counter and lock values, lowered
  * thresholds and relay moves.
  *
  * A guardian *acknowledges* the set by copying the records into a note of its own, which also names
- * its constitution. `relay-contents.ts` lists the part that the relay stores.
+ * its constitution. It copies its own pieces of the data keys in `secrets/guardian-pieces.ts`. `relay-contents.ts` lists the part that the relay stores.
  */
 import { markNotes, skipNotes } from "../../../../protocols/ballot/high-marks.ts";
 import { equalBytes, labelled, toHex } from "../../../../runtime/crypto/hash.ts";
@@ -113,6 +113,12 @@ export class RecoverySet {
     return holders.filter((id) => this.hasAcknowledged(id)).length >= shared.threshold;
   }
 
+  /** Returns true if the constitution names guardians, and a threshold of them have acknowledged the set. */
+  isAcknowledgedByNamed(): boolean {
+    const { members = [], threshold = 1 } = this.#context.ledger.state.constitution.guardians ?? {};
+    return members.filter((id) => this.hasAcknowledged(id)).length >= threshold;
+  }
+
   /**
    * Returns the epoch of the oldest change that the guardian has not acknowledged, or `undefined`
    * if it is up to date.
@@ -183,14 +189,13 @@ export class RecoverySet {
 
   #trusted<Payload>(type: NoteType<Payload>): readonly KeptNote<Payload>[] {
     const { ledger } = this.#context;
-    const { keys } = ledger.state.constitution;
+    const { keys, guardians: named } = ledger.state.constitution;
     const sufficient = idsOf([...currentAndFormerDevices(ledger), ...kitMembers(ledger)]);
     const guardians = guardiansOf(ledger);
     const reachGuardianThreshold = (keepers: readonly string[]): boolean =>
-      keys.some(
-        ({ keyset }) =>
-          keepers.filter((id) => guardians.includes(id)).length >=
-          (this.#packages.ofGuardians(keyset)?.threshold ?? Infinity),
+      [named, ...keys.map(({ keyset }) => this.#packages.ofGuardians(keyset))].some(
+        (sharing) =>
+          keepers.filter((id) => guardians.includes(id)).length >= (sharing?.threshold ?? Infinity),
       );
     return keptNotes(ledger, type).filter(
       ({ isAdmitted, keepers }) =>
@@ -270,7 +275,7 @@ export class RecoverySet {
    */
   #due(): readonly DueWork[] {
     const { ledger, device } = this.#context;
-    const { hash, keys } = ledger.state.constitution;
+    const { hash, keys, guardians: named } = ledger.state.constitution;
     const work: DueWork[] = [];
     const uncopied = this.#recordsToCopy();
     const isGuardian = guardiansOf(ledger).includes(device.id);
@@ -287,6 +292,7 @@ export class RecoverySet {
       .flatMap(({ keyset }) => this.#packages.recoverable(keyset) ?? [])
       .filter((shared) => !this.isAcknowledgedFor(shared))
       .flatMap((shared) => this.#packages.holdersOf(shared))
+      .concat(this.isAcknowledgedByNamed() ? [] : (named?.members ?? []))
       .filter((id) => !this.hasAcknowledged(id));
     if (waitingFor.length > 0)
       work.push({ subject: "acknowledgements", waitingFor: [...new Set(waitingFor)] });

@@ -32,6 +32,7 @@ import { rosterAfter } from "../recovery-log.ts";
 import type { RecoveryAttempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 import { ON_MEMBERS } from "../follow-up.ts";
+import { shareToDeal } from "./stand-in.ts";
 
 /** Epochs to let a committed session write its end records before the roster changes. */
 const WIND_DOWN_EPOCHS = 3;
@@ -55,15 +56,21 @@ export const NOT_ADOPTED = {
   guardianDiverged: [DIVERGED, REJOIN],
 } as const;
 
+interface DataKeyKeeper {
+  readonly beforeAdopting: () => Promise<void>;
+}
+
 export class RecoveryOutcomes {
   readonly #context: KeyContext;
+  readonly #dataKeys: DataKeyKeeper;
   /**
    * The outcome of each recovery that has already been reported to the application, by session id.
    */
   readonly #outcomes = new Map<string, "adopted" | "rolledBack" | keyof typeof NOT_ADOPTED>();
 
-  constructor(context: KeyContext) {
+  constructor(context: KeyContext, dataKeys: DataKeyKeeper) {
     this.#context = context;
+    this.#dataKeys = dataKeys;
     const { ledger, reconciler, signal } = context;
     onClose(
       signal,
@@ -301,13 +308,15 @@ export class RecoveryOutcomes {
    * recovery if it is missing, and letting the session finish.
    */
   async #adopt(attempt: RecoveryAttempt, base: Constitution): Promise<void> {
-    const { ledger, reconciler, time } = this.#context;
+    const { ledger, reconciler, time, device } = this.#context;
     await (
       await this.#dueEndorsement(attempt)
     )?.();
     await reconciler.until(() => !this.#isRunningHere(attempt), {
       deadline: time.epoch() + WIND_DOWN_EPOCHS,
     });
+    if (!this.#hasFinalOutcome(attempt) && !guardiansOf(ledger).includes(device.id))
+      await this.#dataKeys.beforeAdopting();
     const roster = rosterAfter(ledger, attempt.params, base);
     if (!this.#hasFinalOutcome(attempt)) {
       beforeAdopting(this.#context, roster.constitution);
@@ -408,14 +417,14 @@ export class RecoveryOutcomes {
    * written one, or lacks its share or the constitution that the recovery started from.
    */
   async #missingEndorsement(attempt: RecoveryAttempt): Promise<DueWork["run"]> {
-    const { recoveries, ledger, device, shares } = this.#context;
+    const { recoveries, ledger, device } = this.#context;
     const isEndorsed = (): boolean =>
       endorsements
         .read(ledger)
         .some(({ author, payload }) => author === device.id && payload.session === attempt.id);
     if (!guardiansOf(ledger).includes(device.id) || isEndorsed()) return undefined;
     const base = recoveries.adopted(attempt)?.base ?? this.#baseIfJustAdmitted(attempt);
-    const share = base && (await shares.of(attempt.params.packageHash));
+    const share = base && (await shareToDeal(this.#context, attempt.params.packageHash));
     if (base === undefined || share === undefined) return undefined;
     return async () => {
       const { publicPackage, secret } = share;

@@ -1,9 +1,8 @@
 /**
  * This device's data keys, the symmetric keys that encrypt the account's data. Each is *announced*
- * in a `NewDataKey` record on the ledger, and *escrowed*: encrypted to a threshold key that
- * guardians can recover. An announcement names the key's *generation*, the period between two
- * removals of a device. A data key is *current* until a device is removed or that threshold key is
- * replaced.
+ * in a `NewDataKey` record on the ledger. An announcement names the key's *generation*, the period
+ * between two removals of a device. A data key is *current* until a device is removed, a record
+ * retires it, or the threshold key to which version 0.5 has escrowed it is replaced.
  *
  * The keys are stored locally as well as on the ledger, because removing a device can retract its
  * records.
@@ -11,13 +10,23 @@
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { loadValues, unguarded } from "../../../../runtime/event/erasable.ts";
-import { bytes, fits, list, oneOf, record, text } from "../../../../runtime/schema.ts";
+import {
+  bytes,
+  fits,
+  integer,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+} from "../../../../runtime/schema.ts";
 import type { Device } from "../../../../runtime/event/device.ts";
 import type { AccountContext } from "../context.ts";
 import { readRecords, retiresReplacedKeys, writeRecord } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { recipientKeys } from "./recipients.ts";
 import { isRecoveryKit } from "../../../../runtime/account/kit.ts";
+import type { Awaitable } from "../../../../dsl/model/action.ts";
 
 export const KEY_ID_BYTES = 16;
 
@@ -26,6 +35,9 @@ export interface DataKey {
   readonly id: string;
   readonly key: Uint8Array;
 }
+
+/** One piece of local work on data keys. Running it records its result, so that it is not due again. */
+export type Step = () => Awaitable<unknown>;
 
 /**
  * A device that must encrypt before it has the account's data key generates an `interim` key. Other
@@ -43,17 +55,28 @@ interface Handover {
    * The `NewDataKey` announcements of the current keys, which may not have reached the relay yet.
    */
   readonly current: readonly { readonly id: string; readonly generation: string }[];
+  /** The inviter's `Basis.serial`, if it has pieces. Version 0.5 cannot join then. */
+  readonly serial?: number;
 }
 
 const announcements = list(record({ id: text(), generation: text() }));
-const handover = record<Handover>({ keys: list(bytes(32)), current: announcements });
+const optionalSerial = optional(integer({ min: 1 }));
+const handover = record<Handover>({
+  keys: list(bytes(32)),
+  current: announcements,
+  serial: optionalSerial,
+});
 
 /** The prefix that marks an interim key's `generation` in its announcement. */
 const INTERIM_PREFIX = "interim ";
 const KEYS_FILE = "data-keys";
 const stored = record({ version: oneOf(2), keys: list(bytes(32)) });
 const ANNOUNCEMENTS_FILE = "data-keys-handed";
-const storedHanded = record({ version: oneOf(2), current: announcements });
+const storedHanded = record<Omit<Handover, "keys"> & { readonly version: 2 }>({
+  version: oneOf(2),
+  current: announcements,
+  serial: optionalSerial,
+});
 const damaged = {
   what: "this device's data keys are damaged",
   todo: "Move the data-keys file out of the device's keys folder. The device then reads its keys from the ledger again",
@@ -71,9 +94,25 @@ export class DataKeys {
    * over. They stand in for the ledger's until it announces a key of the current generation.
    */
   #inviterAnnouncements: Handover["current"] = [];
+  #inviterSerial = 0;
 
   constructor(context: AccountContext) {
     this.#context = context;
+  }
+
+  /** The keys as of the last call of `all`. */
+  get loaded(): readonly DataKey[] {
+    return this.#keys ?? [];
+  }
+
+  /**
+   * The serial of the voucher that this device must know before it splits the keys that it was
+   * handed. That ends with the next removal, after which the inviter's notes may be gone.
+   */
+  get requiredSerial(): number {
+    const generation = this.#generationLabel("regular");
+    const isSame = this.#inviterAnnouncements.some((one) => one.generation === generation);
+    return isSame ? this.#inviterSerial : 0;
   }
 
   async all(): Promise<readonly DataKey[]> {
@@ -87,17 +126,21 @@ export class DataKeys {
         () => undefined,
       ));
     this.#inviterAnnouncements = handed?.current ?? [];
+    this.#inviterSerial = handed?.serial ?? 0;
     return (this.#keys ??= file?.keys.map(withKeyId) ?? []);
   }
 
   /**
    * Returns the ids of the data keys that may encrypt new data: those generated since the last
-   * removal, except any that were escrowed to a replaced threshold key. That exception applies only
-   * once `rotationBlockers` is empty.
+   * removal, except any that are retired or were escrowed to a replaced threshold key. The latter
+   * applies only once `rotationBlockers` is empty.
    */
   currentIds(kind: KeyKind = "regular"): readonly string[] {
     const exposed = this.rotationBlockers().length > 0 ? [] : this.#idsEscrowedToReplacedKey(kind);
-    return this.#idsSinceLastRemoval(kind).filter((id) => !exposed.includes(id));
+    const retired = readRecords(this.#context, "RetiredDataKeys").flatMap(({ ids }) => ids);
+    return this.#idsSinceLastRemoval(kind).filter(
+      (id) => !exposed.includes(id) && !retired.includes(id),
+    );
   }
 
   /**
@@ -151,10 +194,11 @@ export class DataKeys {
    * Encodes all data keys, and the announcements of the current ones, for a device that this one
    * has invited.
    */
-  async handover(): Promise<Uint8Array> {
+  async handover(serial: number): Promise<Uint8Array> {
     const keys = (await this.all()).map(({ key }) => key);
     const generation = this.#generationLabel("regular");
-    return encode({ keys, current: this.currentIds().map((id) => ({ id, generation })) });
+    const current = this.currentIds().map((id) => ({ id, generation }));
+    return encode({ keys, current, ...(serial > 0 && { serial }) });
   }
 
   /** Returns the data key to encrypt with: a current regular key, or else a current interim key. */
@@ -213,9 +257,9 @@ export async function saveHandover(device: Device, encoded: Uint8Array): Promise
   // Ignore unreadable data keys from the inviter, since they also arrive through the ledger.
   if (!reading.ok || !fits(handover, reading.value)) return;
   const handed: Handover = reading.value;
-  const { keys, current } = handed;
+  const { keys, ...rest } = handed;
   await saveDataKeys(device, keys);
-  await unguarded(device.erasable).save(ANNOUNCEMENTS_FILE, encode({ version: 2, current }));
+  await unguarded(device.erasable).save(ANNOUNCEMENTS_FILE, encode({ version: 2, ...rest }));
 }
 
 async function saveDataKeys(device: Device, keys: readonly Uint8Array[]): Promise<void> {

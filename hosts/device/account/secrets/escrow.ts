@@ -1,75 +1,188 @@
-/**
- * Encrypts a data key (a symmetric key of the account) so that a recovery can restore it. The
- * result is an *escrow*, in threshold hashed ElGamal: one device encrypts to a threshold key's
- * public key, the *group key*, and `threshold` share holders decrypt together.
- */
-import { ProtocolError } from "../../../../dsl/index.ts";
-import { combine } from "../../../../protocols/evaluation.ts";
-import type { PartialValue } from "../../../../protocols/evaluation.ts";
-import type { KeyShare } from "../../../../protocols/index.ts";
-import { deriveEntropy } from "../../../../runtime/crypto/entropy.ts";
-import { proveFactor, provesFactor } from "../../../../runtime/crypto/factor-proof.ts";
-import type { FactorStatement } from "../../../../runtime/crypto/factor-proof.ts";
-import { hkdf } from "../../../../runtime/crypto/kdf.ts";
-import { labelled } from "../../../../runtime/crypto/hash.ts";
-import { baseElement, scalarFrom, scalars, times } from "../../../../runtime/crypto/ristretto.ts";
-import { openAtRest, sealAtRest } from "../../../../runtime/crypto/vault.ts";
-import type { SecretRecords } from "../secret-records.ts";
+/** Writes the guardians' pieces of the data keys, and tells whether a recovery would get each key. */
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import { voterIds } from "../calls.ts";
+import { onlineMembers } from "../context.ts";
+import type { PendingWork } from "../follow-up.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import type { Sharing } from "../options.ts";
+import { MAX_SPLIT_KEYS, readRecords, writeRecord } from "../secret-records.ts";
+import { idsOf, isSameSharing } from "../sharing.ts";
+import { batchesIn, pieceSubject } from "./batches.ts";
+import type { Batch } from "./batches.ts";
+import type { DataKey, DataKeys, Step } from "./data-keys.ts";
+import { basisOf, comingSharings, escrowSharing } from "./escrow-sharing.ts";
+import type { OldEscrows } from "./old-escrow-steps.ts";
+import { idOfSplit, splitKeys } from "./pieces.ts";
+import { recipientKeyOf, sealTo } from "./recipients.ts";
 
-export type Escrow = SecretRecords["EscrowedDataKey"];
+/** It goes by the keys that `DataKeys` has loaded. */
+export class Escrow {
+  readonly #context: KeyContext;
+  readonly #keys: DataKeys;
+  readonly #old: OldEscrows;
+  /** Whether each batch is the right split of its keys, by its id. */
+  readonly #verdicts = new Map<string, boolean>();
 
-const LABEL = "aura/escrow/v1";
-
-/**
- * Encrypts the data key with this `id` to a group key. The result is deterministic, so that every
- * device with the data key can verify another device's escrow.
- */
-export function createEscrow(id: string, key: Uint8Array, groupKey: Uint8Array): Escrow {
-  const random = deriveEntropy(key, LABEL, groupKey);
-  const factor = scalarFrom(random(64));
-  const ephemeral = times(baseElement, factor);
-  const secret = hkdf(times(groupKey, factor), LABEL, ephemeral, 32);
-  const escrow = { id, groupKey, ephemeral, sealed: sealAtRest(key, secret, groupKey, random) };
-  return { ...escrow, proof: proveFactor(factor, proofStatement(escrow), random) };
-}
-
-/**
- * Verifies the proof that the author knows the discrete logarithm of the ephemeral key. Decrypting
- * and deriving a key both multiply a point by the share. Without the proof, a device could present
- * a derivation's input as an ephemeral key, and have it evaluated without approval.
- */
-export function isWellFormed(escrow: Escrow): boolean {
-  return provesFactor(proofStatement(escrow), escrow.proof);
-}
-
-/** Computes this device's partial decryption of an escrow. Check `isWellFormed` first. */
-export function decryptionShare({ ephemeral }: Escrow, { secret }: KeyShare): Uint8Array {
-  return times(ephemeral, scalars.fromBytes(secret));
-}
-
-/**
- * Combines decryption shares and returns the escrowed data key, or `undefined` if the shares are
- * too few or wrong.
- */
-export function openEscrow(
-  { ephemeral, groupKey, sealed }: Escrow,
-  shares: readonly PartialValue[],
-  threshold: number,
-): Uint8Array | undefined {
-  try {
-    const secret = hkdf(combine(shares, threshold, scalars.ONE), LABEL, ephemeral, 32);
-    return openAtRest(sealed, secret, groupKey);
-  } catch (error) {
-    if (error instanceof ProtocolError) return undefined;
-    throw error;
+  constructor(context: KeyContext, keys: DataKeys, old: OldEscrows) {
+    this.#context = context;
+    this.#keys = keys;
+    this.#old = old;
   }
-}
 
-function proofStatement({
-  id,
-  groupKey,
-  ephemeral,
-  sealed,
-}: Omit<Escrow, "proof">): FactorStatement {
-  return { base: baseElement, product: ephemeral, occasion: labelled(LABEL, id, groupKey, sealed) };
+  /**
+   * Returns the steps that write the missing pieces. Those for a dealing's guardians go along with
+   * this device's shares, since a guardian may come online only to take its share.
+   */
+  stepsToSplit(): readonly Step[] {
+    const context = this.#context;
+    return [escrowSharing(context) ?? [], comingSharings(context, context.device.id)]
+      .flat()
+      .filter(({ members, threshold }) => members.length >= threshold)
+      .flatMap((sharing) => this.#missingPieces(sharing));
+  }
+
+  /** Returns true if a threshold of guardians has acknowledged what it needs for every data key. */
+  isComplete(): boolean {
+    const acknowledged = this.#acknowledgedIds();
+    return this.#ids().every((id) => acknowledged.has(id) || this.#old.isAcknowledged(id));
+  }
+
+  isAcknowledged(id: string): boolean {
+    return this.#acknowledgedIds().has(id) || this.#old.isAcknowledged(id);
+  }
+
+  /**
+   * Returns true if a recovery now would obtain this data key, or if no recovery is possible anyway.
+   * While it is false, the copies of data under earlier data keys must be kept.
+   */
+  isRecoverableWith(id: string): boolean {
+    const { ledger, packages } = this.#context;
+    const { keys, guardians } = ledger.state.constitution;
+    const canRecover =
+      keys.some(({ keyset }) => packages.held(keyset) !== undefined) ||
+      (guardians !== undefined && guardians.members.length >= guardians.threshold);
+    const hasKey = ({ ids, recipients, threshold }: Batch): boolean =>
+      ids.includes(id) && recipients.length >= threshold;
+    return !canRecover || this.#validBatches().some(hasKey) || this.#old.opensInAnyRecovery(id);
+  }
+
+  /** Returns the epoch since which the guardian has lacked a piece, or `undefined` if it has all. */
+  neededSince(guardian: string): number | undefined {
+    const { ledger, recoverySet, time } = this.#context;
+    const sharing = escrowSharing(this.#context);
+    if (sharing?.members.includes(guardian) !== true) return undefined;
+    if (sharing.members.length < sharing.threshold) return undefined;
+    const all = this.#validBatches().filter((batch) => isSameSharing(batch, sharing));
+    const kept = new Set(
+      all.flatMap(({ ids, keepers }) => (keepers.includes(guardian) ? ids : [])),
+    );
+    const lacking = this.#ids().filter((id) => !kept.has(id));
+    if (recipientKeyOf(ledger, guardian) === undefined)
+      return lacking.every((id) => this.#old.isAcknowledged(id))
+        ? undefined
+        : Math.min(recoverySet.lastAcknowledgedAt(guardian), time.epoch());
+    const epochs = all
+      .filter(({ ids }) => ids.some((id) => lacking.includes(id)))
+      .flatMap(({ records }) => records.filter(({ note }) => note.payload.to === guardian))
+      .map(({ note }) => note.epoch);
+    return epochs.length === 0 ? undefined : Math.min(...epochs, time.epoch());
+  }
+
+  /** Returns true unless an online guardian has yet to copy a piece. */
+  isDelivered(): boolean {
+    const context = this.#context;
+    return onlineMembers(context)
+      .filter((id) => recipientKeyOf(context.ledger, id) !== undefined)
+      .every((id) => this.neededSince(id) === undefined);
+  }
+
+  /** Returns the wait for the guardians without which some data key would not come back. */
+  awaitedAcknowledgements(): readonly PendingWork[] {
+    const members = escrowSharing(this.#context)?.members ?? [];
+    if (members.length === 0 || this.isComplete()) return [];
+    const waitingFor = members.filter((id) => this.neededSince(id) !== undefined);
+    return waitingFor.length === 0
+      ? []
+      : [{ kind: "recovery-set", subject: "pieces of the data keys", waitingFor }];
+  }
+
+  #acknowledgedIds(): ReadonlySet<string> {
+    const { recoverySet } = this.#context;
+    const current = new Map<string, boolean>();
+    const isCurrent = (id: string): boolean =>
+      getOrMake(current, id, () => recoverySet.hasAcknowledged(id));
+    return new Set(
+      this.#validBatches()
+        .filter(({ keepers, threshold }) => keepers.filter(isCurrent).length >= threshold)
+        .flatMap(({ ids }) => ids),
+    );
+  }
+
+  /** Returns the ids of the keys that some present device has. */
+  #ids(): readonly string[] {
+    const context = this.#context;
+    const voters = voterIds(context);
+    const all = [
+      ...this.#keys.loaded,
+      ...readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter),
+      ...readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to)),
+    ];
+    return [...new Set(idsOf(all))];
+  }
+
+  /** A member without a vote has no keys to check the batches with. */
+  #validBatches(): readonly Batch[] {
+    const all = batchesIn(this.#context.ledger);
+    if (all.length === 0 || this.#context.standing().membership !== "voter") return all;
+    return all.filter((batch) => this.#verdicts.get(batch.id) ?? this.#check(batch));
+  }
+
+  #check(batch: Batch): boolean {
+    const keys = this.#keysOf(batch);
+    if (keys.length < batch.ids.length) return false;
+    const isValid = idOfSplit(splitKeys(keys, batch).split) === batch.id;
+    this.#verdicts.set(batch.id, isValid);
+    return isValid;
+  }
+
+  #keysOf({ ids }: Batch): readonly DataKey[] {
+    return ids.flatMap((id) => this.#keys.loaded.find((key) => key.id === id) ?? []);
+  }
+
+  /**
+   * Only its guardian can check a sealed piece. So until that one has copied a record, each device
+   * writes its own.
+   */
+  #missingPieces(sharing: Sharing): readonly Step[] {
+    const { ledger, device } = this.#context;
+    const guardians = sharing.members.filter((id) => recipientKeyOf(ledger, id) !== undefined);
+    const unsplit = new Map(this.#keys.loaded.map((key) => [key.id, key]));
+    const steps: Step[] = [];
+    const begun = this.#validBatches()
+      .filter((batch) => isSameSharing(batch, sharing))
+      .toSorted((a, b) => b.keepers.length - a.keepers.length || b.ids.length - a.ids.length);
+    for (const batch of begun) {
+      if (batch.ids.filter((id) => unsplit.delete(id)).length === 0) continue;
+      const own = batch.records.filter(({ note }) => note.author === device.id);
+      for (const to of guardians)
+        if (!batch.keepers.includes(to) && own.every(({ note }) => note.payload.to !== to))
+          steps.push(() => this.#writePiece(this.#keysOf(batch), batch, to));
+    }
+    const sorted = [...unsplit.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+    for (const keys of batches(sorted, MAX_SPLIT_KEYS))
+      steps.push(...guardians.map((to) => () => this.#writePiece(keys, sharing, to)));
+    return steps;
+  }
+
+  async #writePiece(keys: readonly DataKey[], sharing: Sharing, to: string): Promise<void> {
+    const context = this.#context;
+    const basis = basisOf(context);
+    const { split, pieces } = splitKeys(keys, sharing);
+    const recipient = recipientKeyOf(context.ledger, to) ?? new Uint8Array();
+    const piece = pieces[split.members.indexOf(to)] ?? new Uint8Array();
+    const subject = pieceSubject(idOfSplit(split), basis.height);
+    const sealed = await sealTo(context, recipient, subject, piece);
+    writeRecord(context, "EscrowPiece", { split, basis, to, sealed });
+  }
 }

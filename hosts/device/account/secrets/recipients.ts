@@ -8,8 +8,9 @@ import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import { lengthPrefixed } from "../../../../runtime/crypto/hash.ts";
 import { open, seal, sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
 import type { AccountContext } from "../context.ts";
-import { readRecords, writeRecord } from "../secret-records.ts";
+import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
 import type { Device, Ledger } from "../../../../runtime/index.ts";
+import { isSignedBy } from "../../../../runtime/event/envelope.ts";
 
 const info = "aura/rewrap/v2";
 
@@ -17,6 +18,20 @@ const info = "aura/rewrap/v2";
 export function recipientKeys(context: AccountContext): ReadonlyMap<string, Uint8Array> {
   const published = readRecords(context, "RecipientKey").filter(({ isByVoter }) => isByVoter);
   return new Map(published.map(({ author, key }) => [author, key]));
+}
+
+/**
+ * Returns the first HPKE key of any member.
+ * @param signingKey must have signed it, since the devices of failed recoveries can share a name
+ */
+export function recipientKeyOf(
+  ledger: Ledger,
+  member: string,
+  signingKey?: Uint8Array,
+): Uint8Array | undefined {
+  return secretNotes.RecipientKey.read(ledger)
+    .filter((note) => note.author === member && (!signingKey || isSignedBy(note, signingKey)))
+    .toSorted((a, b) => a.nonce - b.nonce)[0]?.payload.key;
 }
 
 export async function publishRecipientKey(context: AccountContext): Promise<void> {

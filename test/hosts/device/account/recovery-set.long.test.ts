@@ -53,7 +53,7 @@ it("is not recoverable while a data key is not in escrow", async () => {
   const { ledger } = w.on("phone").agent;
   const append = ledger.append.bind(ledger);
   ledger.append = (bytes) => {
-    if (Buffer.from(bytes).includes("EscrowedDataKey")) throw new Error("the disk is full");
+    if (Buffer.from(bytes).includes("EscrowPiece")) throw new Error("the disk is full");
     return append(bytes);
   };
   await w.add("phone", "laptop");

@@ -1,6 +1,5 @@
 /** Keys and members change while the guardians are offline, and then devices are lost. */
 import { afterEach, expect, it, vi } from "vitest";
-import { readRecords, secretNotes } from "../../../../hosts/device/account/secret-records.ts";
 import { certifiedPackage, describedPackage } from "../../../../protocols/resharing/certificate.ts";
 import { shareStatement } from "../../../../protocols/resharing/checks.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
@@ -8,7 +7,6 @@ import { proveFactor } from "../../../../runtime/crypto/factor-proof.ts";
 import { scalars } from "../../../../runtime/crypto/ristretto.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { anything } from "../../../../runtime/schema.ts";
-import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { found } from "../../../runtime/stage.ts";
 import { DAY } from "../world/world.ts";
 import { sampled } from "../../../seed.ts";
@@ -40,14 +38,6 @@ async function recover(w: Scene, lost = ["phone"], name = "new") {
   return w.home(name);
 }
 
-/** Whether what the device encrypts now is under a data key that is escrowed to this key. */
-async function isExposed(w: Scene, name: string, key: Uint8Array): Promise<boolean> {
-  const ciphertext = toHex(await w.run(w.home(name).encrypt(DATA)));
-  return readRecords(deviceOf(w.home(name)).account, "EscrowedDataKey").some(
-    ({ id, groupKey }) => equalBytes(groupKey, key) && ciphertext.includes(id),
-  );
-}
-
 it.each(
   sampled(2, [
     { visits: [], days: 0 },
@@ -57,17 +47,16 @@ it.each(
   ]),
 )("recovers with the old shares, and does not trust them again: %j", async ({ visits, days }) => {
   const { w, phone, before, stolen } = await entrusted();
-  expect(await isExposed(w, "phone", stolen)).toBe(true);
   await w.run(phone.replaceKey("dkd"));
-  expect(await isExposed(w, "phone", stolen)).toBe(false);
+  const later = await w.run(phone.encrypt(DATA));
   await w.visit(...visits);
   await w.pass(days * DAY);
   expect(await phone.status()).toMatchObject({ recoverable: false });
 
   const home = await recover(w);
   expect(await w.run(home.decrypt(before))).toEqual(DATA);
+  expect(await w.run(home.decrypt(later))).toEqual(DATA);
   expect(home.constitution.keys).toEqual(phone.constitution.keys);
-  expect(await isExposed(w, "new", stolen)).toBe(false);
   await expect(w.run(home.derive(MAIL))).rejects.toThrow("replaceKey");
   expect(await home.status()).toMatchObject({
     recoverable: false,
@@ -126,7 +115,7 @@ it("recovers twice with the old shares after two replacements", async () => {
 });
 
 it.each(sampled(1, [[["dkd"]], [["sig"]], [["dkd", "sig"]]]))(
-  "recovers later data through the other key after replacing %j",
+  "recovers later data after replacing %j",
   async ([first = "", second]) => {
     const { w, phone } = await entrusted(["phone"], ["dkd", "sig"]);
     await w.run(phone.replaceKey(first));
@@ -159,22 +148,6 @@ it.each<[string, (w: Scene) => Promise<unknown>]>([
     voters.map(({ id }) => id),
   );
   expect(await w.run(home.decrypt(before))).toEqual(DATA);
-});
-
-it("keeps the old data key until every device has announced that it retires it", async () => {
-  const { w, phone, stolen } = await entrusted(["phone", "laptop"]);
-  const notes = secretNotes.RetiresReplacedKeys;
-  const [{ read }, { ledger: own }] = [notes, w.on("laptop").agent];
-  vi.spyOn(notes, "read").mockImplementation((ledger) =>
-    read(ledger).filter(({ author }) => author !== "laptop" || ledger === own),
-  );
-  await w.run(phone.replaceKey("dkd"));
-  expect((await phone.status()).pending).toContainEqual(
-    expect.objectContaining({ kind: "rewrap", waitingFor: ["laptop"] }),
-  );
-  vi.restoreAllMocks();
-  await recover(w, ["phone"], "next");
-  expect(await isExposed(w, "laptop", stolen)).toBe(false);
 });
 
 it.each([

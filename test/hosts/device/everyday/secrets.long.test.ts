@@ -4,7 +4,7 @@ import { Keyring, rewrapProtocol, verifyStatement } from "../../../../protocols/
 import { memorySecrets } from "../../../../runtime/event/erasable.ts";
 import { labelled, toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { SECRETS_SESSION } from "../../../../hosts/device/account/secret-records.ts";
-import { createEscrow } from "../../../../hosts/device/account/secrets/escrow.ts";
+import { expectedEscrow } from "../../../../hosts/device/account/secrets/old-escrow.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { anything } from "../../../../runtime/schema.ts";
 import { found } from "../../../runtime/stage.ts";
@@ -113,12 +113,16 @@ it("encrypts offline, and rejects changed input and guardians", async () => {
   await world.settle();
 });
 
-it("opens an escrow with two shares, but not one without a valid proof", async () => {
+it("opens an escrow of version 0.5 with two shares, but not one without a valid proof", async () => {
   const { groupKey } = found(on("laptop").constitution.keys[0]);
   const { agent } = on("laptop");
   const [valid, forged] = [1, 2].map((byte) => {
     const key = new Uint8Array(32).fill(byte);
-    return createEscrow(toHex(labelled("aura/data-key/id/v1", key).subarray(0, 16)), key, groupKey);
+    return expectedEscrow(
+      toHex(labelled("aura/data-key/id/v1", key).subarray(0, 16)),
+      key,
+      groupKey,
+    );
   });
   const escrows = noteType("secrets", "EscrowedDataKey", anything());
   const written = (type: string): number =>

@@ -1,7 +1,6 @@
 /** All devices are lost after `replaceKey`. The lives with a step switched off test the invariants themselves. */
 import { afterEach, expect, it, vi } from "vitest";
 import { AccountKeys } from "../../../../hosts/device/account/keys.ts";
-import * as escrows from "../../../../hosts/device/account/secrets/escrow-steps.ts";
 import { scriptedLife } from "./run.ts";
 
 const entrusted = ["addGuardian", "makeKey", "entrust", "encrypt", "createDocument"] as const;
@@ -19,9 +18,4 @@ it.each([
 it("fails a life in which the shares of a replaced key recover nothing", async () => {
   vi.spyOn(AccountKeys.prototype, "isReplaced").mockReturnValue(false);
   await expect(scriptedLife(1, script)).rejects.toThrow("this guardian has no share");
-});
-
-it("fails a life in which documents leave the only key that a recovery obtains", async () => {
-  vi.spyOn(escrows, "isRecoverableWith").mockReturnValue(true);
-  await expect(scriptedLife(1, script)).rejects.toThrow(/was not recovered/);
 });

@@ -19,6 +19,8 @@ export async function statusByGuardians(life: Life, id: string): Promise<HomeSta
       guardians !== undefined ||
       status.pending.some(({ kind, subject }) => kind === "guardians" && subject === keyset),
   );
-  const hasKeys = entrusted.length > 0 && entrusted.every((key) => key.recoverable);
-  return { ...status, keys, recoverable: hasKeys && (await rewrap.isEscrowed()) };
+  const hasKeys =
+    (entrusted.length > 0 || recoverySet.isAcknowledgedByNamed()) &&
+    entrusted.every((key) => key.recoverable);
+  return { ...status, keys, recoverable: hasKeys && rewrap.escrow.isComplete() };
 }

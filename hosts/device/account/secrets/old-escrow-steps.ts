@@ -1,68 +1,31 @@
 /**
- * Makes encrypted data survive the loss of all devices. An *escrow* is a data key encrypted to the
- * public half of a threshold key that guardians can recover, and published on the ledger. After a
- * recovery, the new devices hold shares of that threshold key, and exchange partial decryptions to
- * open each escrow.
+ * Counts and opens the escrows that version 0.5 and earlier have written: data keys encrypted to a
+ * threshold key that guardians can recover. After a recovery, the holders of that key exchange
+ * partial decryptions to open each.
  */
-import type { Awaitable } from "../../../../dsl/model/action.ts";
 import { packageHash } from "../../../../runtime/crypto/key-package.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
 import { equalBytes, labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { isElement } from "../../../../runtime/crypto/ristretto.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
-import { membersOf } from "../../../../runtime/event/session.ts";
 import type { GroupKey } from "../../../../runtime/index.ts";
 import { keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import { isLost } from "../key-change/targets.ts";
-import { guardiansOf } from "../sharing.ts";
-import type { DataKey, DataKeys } from "./data-keys.ts";
-import { decryptionShare, createEscrow, isWellFormed, openEscrow } from "./escrow.ts";
-import type { Escrow } from "./escrow.ts";
+import type { DataKeys, Step } from "./data-keys.ts";
+import { decryptionShare, expectedEscrow, isWellFormed, openEscrow } from "./old-escrow.ts";
+import type { OldEscrow } from "./old-escrow.ts";
 import { recipientKeys, sealTo, unseal } from "./recipients.ts";
 import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
-
-/**
- * One piece of local work, such as publishing an escrow. Running it records its result, so that
- * `EscrowSteps` does not return it again.
- */
-export type Step = () => Awaitable<unknown>;
 
 const escrows = secretNotes.EscrowedDataKey;
 const ESCROW_FIELDS = ["groupKey", "ephemeral", "proof", "sealed"] as const;
 
-/**
- * Returns true if a recovery now would obtain this data key, or if no recovery is possible anyway.
- * While it is false, the copies of data under earlier data keys must be kept.
- */
-export function isRecoverableWith(context: KeyContext, dataKeyId: string): boolean {
-  const { ledger, packages, recoverySet } = context;
-  const held = ledger.state.constitution.keys.flatMap(({ keyset }) => packages.held(keyset) ?? []);
-  const current = held.filter((shared) => packages.isOfCurrentKey(shared));
-  const escrowsOfKey = recoverySet
-    .trusted(escrows)
-    .filter(({ payload }) => payload.id === dataKeyId);
-  // A recovery restores every current key that the guardians hold. If they hold only replaced keys,
-  // it restores one of those, so check all of them.
-  return (current.length > 0 ? current : held).every(({ groupKey }) =>
-    escrowsOfKey.some(({ payload }) => equalBytes(payload.groupKey, groupKey)),
-  );
-}
-
-/**
- * Works out which escrows this device must write (`stepsToEscrow`) or help to open (`stepsToOpenEscrows`), and
- * returns that work as steps for the caller to run.
- */
-export class EscrowSteps {
+export class OldEscrows {
   readonly #context: KeyContext;
   readonly #keys: DataKeys;
-  /**
-   * The escrow that each data key must have (its encryption to a recoverable threshold key), by
-   * data key id and group key. Escrows are deterministic, so a published one is checked by
-   * comparing it with this.
-   */
-  readonly #expected = new Map<string, Escrow>();
+  /** The escrow that each data key must have, by data key id and group key. */
+  readonly #expected = new Map<string, OldEscrow>();
   /** Caches whether each escrow's proof is valid, by the hash of its note. */
   readonly #proofValidity = new Map<string, boolean>();
   /**
@@ -76,55 +39,52 @@ export class EscrowSteps {
     this.#keys = keys;
   }
 
-  /**
-   * Returns the steps that publish the missing escrows. Each data key is escrowed to every key that
-   * guardians hold, since any one of those may be the only key that a recovery restores.
-   */
-  stepsToEscrow(keys: readonly DataKey[]): readonly Step[] {
-    const { ledger, packages } = this.#context;
+  /** Returns true if the data key is escrowed to a current key that the guardians can recover now. */
+  isAcknowledged(id: string): boolean {
+    const { ledger, packages, recoverySet } = this.#context;
+    if (this.#escrowsOf(id).length === 0) return false;
     return ledger.state.constitution.keys
-      .filter(
-        (key) => packages.ofGuardians(key.keyset) !== undefined || this.#isBeingEntrusted(key),
-      )
-      .filter(({ keyset }) => !isLost(this.#context, keyset))
-      .flatMap(({ groupKey }) => this.#missingEscrowsTo(groupKey, keys));
+      .flatMap(({ keyset }) => packages.recoverable(keyset) ?? [])
+      .some((shared) => recoverySet.isAcknowledgedFor(shared) && this.#isEscrowedTo(shared, id));
   }
 
   /**
-   * Returns true while this device is dealing the key to guardians. The escrows must exist by then,
-   * since a guardian may come online only to take its share.
+   * A recovery restores every current key that the guardians hold. If they hold only replaced keys,
+   * it restores one of those.
    */
-  #isBeingEntrusted({ packageHash: hash }: GroupKey): boolean {
-    const { packages, ledger, device, time } = this.#context;
-    return packages.resharings
-      .open(time.epoch())
-      .some(
-        ({ leader, params, participants }) =>
-          leader === device.id &&
-          equalBytes(params.packageHash, hash) &&
-          membersOf(participants, "member").every((id) => guardiansOf(ledger).includes(id)),
-      );
+  opensInAnyRecovery(id: string): boolean {
+    const { ledger, packages } = this.#context;
+    const held = ledger.state.constitution.keys.flatMap(
+      ({ keyset }) => packages.held(keyset) ?? [],
+    );
+    const current = held.filter((shared) => packages.isOfCurrentKey(shared));
+    const restored = current.length > 0 ? current : held;
+    return restored.length > 0 && restored.every((shared) => this.#isEscrowedTo(shared, id));
   }
 
-  #missingEscrowsTo(groupKey: Uint8Array, keys: readonly DataKey[]): readonly Step[] {
-    const published = this.#context.recoverySet.trusted(escrows).map(({ payload }) => payload);
-    return keys.flatMap(({ id, key }) => {
-      const escrow = getOrMake(this.#expected, id + toHex(groupKey), () =>
-        createEscrow(id, key, groupKey),
-      );
-      const isExpectedEscrow = (other: Escrow): boolean =>
-        other.id === id && ESCROW_FIELDS.every((field) => equalBytes(other[field], escrow[field]));
-      return published.some(isExpectedEscrow)
-        ? []
-        : [() => writeRecord(this.#context, "EscrowedDataKey", escrow)];
-    });
+  #escrowsOf(id: string): readonly OldEscrow[] {
+    const all = this.#context.recoverySet.trusted(escrows).map(({ payload }) => payload);
+    return all.filter((escrow) => escrow.id === id);
+  }
+
+  /** A member that lacks the data key cannot verify its escrow. */
+  #isEscrowedTo({ groupKey }: Pick<GroupKey, "groupKey">, id: string): boolean {
+    const stored = this.#escrowsOf(id).filter((escrow) => equalBytes(escrow.groupKey, groupKey));
+    const key = this.#keys.loaded.find((one) => one.id === id)?.key;
+    if (key === undefined || stored.length === 0) return stored.length > 0;
+    const expected = getOrMake(this.#expected, id + toHex(groupKey), () =>
+      expectedEscrow(id, key, groupKey),
+    );
+    return stored.some((escrow) =>
+      ESCROW_FIELDS.every((field) => equalBytes(escrow[field], expected[field])),
+    );
   }
 
   /**
    * Returns the next steps in opening the escrows of the data keys that this device lacks, if it
    * has a share of the threshold key that they are encrypted to.
    */
-  async stepsToOpenEscrows(): Promise<readonly Step[]> {
+  async stepsToOpen(): Promise<readonly Step[]> {
     const { ledger } = this.#context;
     const held = new Set((await this.#keys.all()).map(({ id }) => id));
     const steps: Step[] = [];
@@ -137,7 +97,7 @@ export class EscrowSteps {
         share !== undefined &&
         getOrMake(this.#proofValidity, note.hash, () => isWellFormed(escrow))
       )
-        steps.push(...this.#stepsToOpen(escrow, share));
+        steps.push(...this.#stepsFor(escrow, share));
     }
     return steps;
   }
@@ -146,7 +106,7 @@ export class EscrowSteps {
    * Returns this device's share of the key that an escrow is encrypted to. That can be a replaced
    * key, of which a device gets a share only in a recovery.
    */
-  async #shareFor({ groupKey }: Escrow): Promise<KeyShare | undefined> {
+  async #shareFor({ groupKey }: OldEscrow): Promise<KeyShare | undefined> {
     const { ledger, keys, shares } = this.#context;
     const named = ledger.state.constitution.keys.find((key) => equalBytes(key.groupKey, groupKey));
     if (named !== undefined) return keys.currentShare(named.keyset);
@@ -159,7 +119,7 @@ export class EscrowSteps {
    * combining the decryption shares if there are enough, or else sending this device's share to the
    * other holders.
    */
-  #stepsToOpen(escrow: Escrow, share: KeyShare): readonly Step[] {
+  #stepsFor(escrow: OldEscrow, share: KeyShare): readonly Step[] {
     const context = this.#context;
     const self = context.device.id;
     const { publicPackage } = share;

@@ -1,0 +1,234 @@
+/** Who gets pieces of the data keys, when the data key changes, and how a recovery gets the pieces back. */
+import { afterEach, expect, it, vi } from "vitest";
+import { readRecords, secretNotes } from "../../../../hosts/device/account/secret-records.ts";
+import { batchesIn } from "../../../../hosts/device/account/secrets/batches.ts";
+import { certifiedPackage, describedPackage } from "../../../../protocols/resharing/certificate.ts";
+import { shareStatement } from "../../../../protocols/resharing/checks.ts";
+import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
+import { proveFactor } from "../../../../runtime/crypto/factor-proof.ts";
+import { toHex } from "../../../../runtime/crypto/hash.ts";
+import { scalars } from "../../../../runtime/crypto/ristretto.ts";
+import { changedByHand } from "../../../../runtime/index.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { anything } from "../../../../runtime/schema.ts";
+import { found } from "../../../runtime/stage.ts";
+import { deviceOf } from "../parts.ts";
+import { DAY, HOUR } from "../world/world.ts";
+import { Scene, of } from "./scene.ts";
+
+const GUARDIANS = ["bob", "cy", "di"];
+const DATA = Uint8Array.of(7);
+
+afterEach(() => void vi.restoreAllMocks());
+
+async function entrusted(sharing = of(2, ...GUARDIANS), devices = ["phone"]) {
+  const w = await Scene.create(devices, GUARDIANS, { cooldown: HOUR });
+  const phone = w.home("phone");
+  await w.run(phone.makeKey("dkd", of(1, "phone")));
+  await w.run(phone.entrust("dkd", sharing));
+  return { w, phone, before: await w.run(phone.encrypt(DATA)) };
+}
+
+/** The sharings under which guardians have pieces of the key that the device encrypts with now. */
+async function readersOf(w: Scene, name: string): Promise<readonly string[]> {
+  await w.settle();
+  const ciphertext = toHex(await w.run(w.home(name).encrypt(DATA)));
+  const sharings = batchesIn(w.on(name).agent.ledger)
+    .filter(({ ids }) => ids.some((id) => ciphertext.includes(id)))
+    .map(({ members, threshold }) => `${threshold} of ${members.join(" ")}`);
+  return [...new Set(sharings)].toSorted();
+}
+
+function dataKeyCount(w: Scene, name: string): number {
+  return deviceOf(w.home(name)).account.dataKeys.loaded.length;
+}
+
+it("escrows nothing to a threshold key, and gives a key with fewer guardians no say", async () => {
+  const { w, phone } = await entrusted();
+  await w.run(phone.makeKey("vault", of(1, "phone")));
+  await w.run(phone.entrust("vault", of(1, "di")));
+  expect(await readersOf(w, "phone")).toEqual(["2 of bob cy di"]);
+  expect(readRecords(deviceOf(phone).account, "EscrowedDataKey")).toEqual([]);
+  expect(await phone.status()).toMatchObject({ recoverable: true, escrow: of(2, ...GUARDIANS) });
+  expect(dataKeyCount(w, "phone")).toBe(1);
+});
+
+it.each<[string, (w: Scene) => Promise<unknown>, readonly string[], number]>([
+  ["a guardian is removed", (w) => w.run(w.home("phone").removeDevice("di")), ["2 of bob cy"], 2],
+  [
+    "a guardian is left out",
+    (w) => w.run(w.home("phone").entrust("dkd", of(2, "bob", "cy"))),
+    ["2 of bob cy"],
+    2,
+  ],
+  [
+    "the threshold rises",
+    (w) => w.run(w.home("phone").entrust("dkd", of(3, ...GUARDIANS))),
+    ["3 of bob cy di"],
+    2,
+  ],
+  [
+    "a guardian joins",
+    (w) => w.add("phone", "eve", "guardian"),
+    ["2 of bob cy di", "2 of bob cy di eve"],
+    1,
+  ],
+])("changes the data key only as needed when %s", async (_, change, readers, count) => {
+  const { w, phone, before } = await entrusted(undefined, ["phone", "laptop"]);
+  await change(w);
+  await w.pass(300);
+  expect(await readersOf(w, "laptop")).toEqual(readers);
+  expect(dataKeyCount(w, "phone")).toBe(count);
+  expect(await phone.status()).toMatchObject({ recoverable: true, pending: [] });
+  const later = await w.run(phone.encrypt(DATA));
+  for (const name of ["phone", "laptop"]) w.crash(name);
+  await w.run((await w.recover("bob", "new")).recovered);
+  for (const each of [before, later])
+    expect(await w.run(w.home("new").decrypt(each))).toEqual(DATA);
+});
+
+it.each([
+  [[], []],
+  [["cy", "di"], ["2 of cy di"]],
+])(
+  "gives the guardians of a cancelled entrust no later data, after visits of %j",
+  async (visitors, early) => {
+    const { w, phone } = await entrusted(of(1, "bob"));
+    await w.close("cy", "di");
+    const cancel = new AbortController();
+    const call = phone.entrust("dkd", { ...of(2, "cy", "di"), signal: cancel.signal });
+    await w.pass(60);
+    for (const name of visitors) {
+      w.offline("phone");
+      await w.visit(name);
+    }
+    w.online("phone");
+    await w.pass(120);
+    expect(await readersOf(w, "phone")).toEqual(["1 of bob", ...early]);
+    cancel.abort();
+    await expect(w.run(call)).rejects.toMatchObject({ code: "Aborted" });
+    expect(await readersOf(w, "phone")).toEqual(["1 of bob"]);
+    expect(dataKeyCount(w, "phone")).toBe(1 + early.length);
+  },
+);
+
+it("follows no package that a guardian has certified with the lost phone's key", async () => {
+  const { w, phone } = await entrusted();
+  const { secret, publicPackage } = found(await phone.account.key("dkd"));
+  await w.pass(40 * DAY);
+  w.crash("phone");
+  await w.run((await w.recover("bob", "new")).recovered);
+
+  const { account, groupKey } = publicPackage;
+  const description = { keyset: "dkd", members: ["bob"], commitments: [groupKey] };
+  const statement = shareStatement("00", "bob", found(describedPackage(account, description)));
+  const proofs = [proveFactor(scalars.fromBytes(secret), statement, seededEntropy(1, "proof"))];
+  const certificate = { ...description, session: "00", proofs };
+  await w
+    .on("bob")
+    .shares.save({ secret, publicPackage: found(certifiedPackage(account, certificate)) });
+  const { agent } = w.on("bob");
+  noteType("keys", "RecordGuardianPackage", anything()).write(agent, {
+    certificate,
+    serial: 2 ** 50,
+    excluded: [],
+  });
+  noteType("keys", "VouchForPackage", anything()).write(agent, { certificate, serial: 2 ** 50 });
+  await w.close("cy", "di");
+  await w.pass(HOUR);
+  expect((await w.home("new").status()).keys).toMatchObject([{ guardians: of(1, "bob") }]);
+  expect(await readersOf(w, "new")).toEqual(["2 of bob cy di"]);
+
+  await w.run(w.home("new").replaceKey("dkd"));
+  for (const name of ["cy", "di"]) await w.open(name);
+  await w.pass(HOUR);
+  expect((await w.home("new").status()).keys).toMatchObject([{ guardians: of(2, ...GUARDIANS) }]);
+  expect(await readersOf(w, "new")).toEqual(["2 of bob cy di"]);
+});
+
+it("passes on no key from which the relay has cut the records of a removal", async () => {
+  const w = await Scene.create(["laptop", "phone", "tablet"]);
+  w.offline("laptop");
+  const { ledger } = w.on("laptop").agent;
+  await w.run(w.home("laptop").adopt(changedByHand(ledger, { remove: ["tablet"] })));
+  const ciphertext = await w.run(w.home("laptop").encrypt(DATA));
+  for (const { bytes } of secretNotes.WrappedDataKey.read(ledger))
+    w.on("phone").agent.ledger.append(bytes);
+  await w.pass(60);
+  expect(await w.run(w.home("phone").decrypt(ciphertext))).toEqual(DATA);
+  await expect(w.run(w.home("tablet").decrypt(ciphertext))).rejects.toMatchObject({
+    code: "InvalidState",
+  });
+});
+
+it("counts no wrong piece, and replaces it", async () => {
+  const { w, phone } = await entrusted(undefined, ["phone", "laptop", "tablet"]);
+  await w.close(...GUARDIANS);
+  const { write } = secretNotes.EscrowPiece;
+  vi.spyOn(secretNotes.EscrowPiece, "write").mockImplementation((author, payload) =>
+    write(
+      author,
+      author.device.id === "laptop" ? { ...payload, sealed: payload.sealed.toReversed() } : payload,
+    ),
+  );
+  await w.run(phone.removeDevice("di"));
+  await w.settle();
+  await w.visit("bob", "cy", "bob", "cy", "bob");
+  const later = await w.run(phone.encrypt(DATA));
+  expect(await phone.status()).toMatchObject({ recoverable: true });
+  for (const name of ["phone", "laptop", "tablet"]) w.crash(name);
+  w.relay.wipe();
+  for (const name of ["bob", "cy"]) await w.open(name);
+  await w.run((await w.recover("bob", "new")).recovered);
+  expect(await w.run(w.home("new").decrypt(later))).toEqual(DATA);
+});
+
+it.each([true, false])(
+  "asks the escrow's other guardians after the commit, who answer %s",
+  async (answer) => {
+    const { w, phone, before } = await entrusted(of(1, "bob"));
+    await w.run(phone.entrust([], of(2, "cy", "di")));
+    const later = await w.run(phone.encrypt(DATA));
+    await w.settle();
+    await w.close("cy", "di");
+    w.crash("phone");
+    await w.recover("bob", "new");
+    await w.pass(2 * HOUR);
+    const home = w.home("new");
+    expect(await w.run(home.decrypt(before))).toEqual(DATA);
+    expect((await home.status()).pending).toContainEqual({
+      kind: "restore",
+      subject: "data keys",
+      waitingFor: ["cy", "di"],
+    });
+
+    w.device("di").policy = { recovery: () => answer };
+    await w.visit("cy", "di");
+    expect(w.device("di").questions.at(-1)).toMatchObject({
+      kind: "recovery",
+      about: { add: ["new"], code: expect.any(String) },
+    });
+    const decrypted = await w.run(home.decrypt(later)).catch(() => undefined);
+    expect(decrypted).toEqual(answer ? DATA : undefined);
+  },
+);
+
+it("releases nothing before the cooldown's end, and changes the data key once if the recovery fails after a release", async () => {
+  const { w, phone } = await entrusted();
+  await w.close("di");
+  const released = () => secretNotes.ReleasedPiece.read(w.on("phone").agent.ledger).length;
+  const { recovered } = await w.recover("bob", "new", []);
+  await w.pass(60);
+  await w.close("cy");
+  await w.pass(HOUR - 120);
+  expect(released()).toBe(0);
+  await w.pass(HOUR);
+  expect(released()).toBe(1);
+  expect(dataKeyCount(w, "phone")).toBe(1);
+  await w.run(w.home("bob").cancelRecovery());
+  await expect(w.run(recovered)).rejects.toMatchObject({ code: "Aborted" });
+  await w.pass(DAY);
+  expect(dataKeyCount(w, "phone")).toBe(2);
+  expect((await phone.status()).escrow).toEqual(of(2, ...GUARDIANS));
+  w.device("new").errors.splice(0);
+});
