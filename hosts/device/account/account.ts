@@ -43,6 +43,7 @@ import type { DeviceStanding, OwnRecords } from "./standing.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
 import type { KitServices } from "./kit-services.ts";
+import { untilNoLoss } from "./known-loss.ts";
 
 interface Operations {
   readonly keyChanges: KeyChanges;
@@ -147,12 +148,12 @@ export function assembleAccount(
 
 function operationsOf(context: KeyContext, nonces: NonceVault): Operations {
   const locks = new Locks(context);
-  const rewrap = new Rewrap(context);
+  const rewrap = new Rewrap(context, (signal) => untilNoLoss(context, recovering.outcomes, signal));
   const encryption = (domain: EncryptionDomain): Encryption =>
     new Encryption(context, rewrap, domain);
   const signing = new Signing(context, nonces, encryption("statement"));
   const keyChanges = new KeyChanges(context, rewrap, locks);
-  const recovering = new Recoveries(context, keyChanges.resharings, rewrap);
+  const recovering: Recoveries = new Recoveries(context, keyChanges.resharings, rewrap);
   return {
     keyChanges,
     recovering,

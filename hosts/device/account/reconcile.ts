@@ -11,6 +11,7 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { FollowUpTask } from "./follow-up.ts";
 import type { DueWork, FollowUp, PendingWork } from "./follow-up.ts";
 import type { DeviceStanding } from "./standing.ts";
+import { refusals } from "../../../runtime/membership/proposal-notes.ts";
 
 interface ReconcilerOptions {
   readonly ledger: Ledger;
@@ -43,6 +44,7 @@ export class Reconciler {
         session === ledger.account ||
         session === FORMAT_SESSION ||
         session === lossReports.session ||
+        session === refusals.session ||
         step === openedStep ||
         recordStep(step) !== undefined
       )

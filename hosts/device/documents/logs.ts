@@ -6,6 +6,7 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
+import { knownLoss } from "../account/known-loss.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { Eviction } from "./eviction.ts";
 import type { Positions } from "./journal.ts";
@@ -104,7 +105,7 @@ export class DocumentLogs {
     const { relay, account } = this.#openDevice;
     return (
       relay?.isBehind() === false &&
-      account.recovering.outcomes.unfollowedRemoval() === undefined &&
+      knownLoss(account, account.recovering.outcomes) === undefined &&
       relay.accountChannel.board.aheadOfDevice().length === 0
     );
   }

@@ -29,6 +29,8 @@ import { UnverifiedChanges } from "./unverified.ts";
 import type { Ask } from "./unverified.ts";
 import { Uploader } from "./uploader.ts";
 import { epochsIn } from "../../../runtime/time/durations.ts";
+import { knownLoss } from "../account/known-loss.ts";
+import type { KnownLoss } from "../account/known-loss.ts";
 
 /**
  * Epochs between two attempts to save on a full disk, and between two saves that would only move a
@@ -84,6 +86,8 @@ export class DocumentSync {
   isClosed = false;
   readonly #open: DeviceContext;
   readonly #unverified: UnverifiedChanges;
+  /** The loss that holds the sync back, as of the last step. */
+  #loss: KnownLoss | undefined;
   readonly #startedAt: number;
   #editors: Editors | undefined;
   #lastPageAt = -Infinity;
@@ -116,6 +120,7 @@ export class DocumentSync {
     this.unreadable = new UnreadableLogs({ open, keys: this.keys, hasFoundNothing, wake });
     if (library.wasDamaged) open.options.onError(damagedJournalError(open, journal.path));
     open.watch(() => wake());
+    open.reconciler.watch(() => this.#loss && wake());
     // Run at once when the relay confirms that no events are unread. That confirmation permits
     // posting for only a second, and a hidden tab's timers take longer.
     open.account.backlog?.watch(() => alarm.ringNow());
@@ -277,6 +282,9 @@ export class DocumentSync {
   #step(): void {
     if (this.isClosed) return;
     const { library, logs, keys, former, obstacles } = this;
+    const { account } = this.#open;
+    this.#loss = knownLoss(account, account.recovering.outcomes);
+    if (this.#loss !== undefined && this.#loss.until < Infinity) this.alarm.set(this.#loss.until);
     if (!obstacles.isDevice) void former.close();
     else if (former.update(logs.knowsMembers)) logs.mayHaveLost = true;
     if (obstacles.mayRead) logs.update(keys.all, keys.currentIds);

@@ -34,6 +34,7 @@ import { DAY } from "../folder/options.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
 import { ON_MEMBERS } from "../account/follow-up.ts";
 import { awaitRelease, ready, until } from "../context/waits.ts";
+import { REPORT_LIFETIME } from "../account/known-loss.ts";
 
 /** A report that a device is lost, whose removal this device has not adopted yet. */
 export interface LossStatus {
@@ -52,12 +53,6 @@ export interface LostOptions extends CallOptions {
   /** Removes the device even if a key has too few shares without it. */
   readonly abandonKeys?: boolean;
 }
-
-/**
- * Epochs after which an unconfirmed loss report, or an unanswered proposal to remove the device,
- * expires.
- */
-const REPORT_LIFETIME = 14 * DAY;
 
 /** A confirmed loss's roster, and the epoch from which this member adopts it. */
 interface Adoption {
@@ -374,7 +369,8 @@ export class Losses {
     const { packages, ledger } = this.#open.account;
     const canRecover =
       keysets?.some((keyset) => packages.recoverable(keyset) !== undefined) ??
-      ledger.state.constitution.keys.some(({ keyset }) => packages.held(keyset) !== undefined);
+      (ledger.state.constitution.guardians !== undefined ||
+        ledger.state.constitution.keys.some(({ keyset }) => packages.held(keyset) !== undefined));
     const byGuardians = `Have a guardian call recover(${JSON.stringify(lost)}), or ${otherwise}`;
     return kitOr(this.#open.account, canRecover ? byGuardians : otherwise, lost);
   }

@@ -61,7 +61,7 @@ export class Encryption {
     const call = new Call(readOnly(this.#context), "encryption", options, WITH_DATA_KEYS);
     if (!isBytes(plaintext))
       throw call.error("InvalidInput", "takes a Uint8Array", "Encode text with TextEncoder first");
-    const { id, key } = await this.#rewrap.currentKey();
+    const { id, key } = await this.#rewrap.currentKey(options.signal);
     const header = concatBytes(MAGIC, Uint8Array.of(VERSION), fromHex(id));
     const aad = lengthPrefixed(header, associatedData(call, options));
     return concatBytes(

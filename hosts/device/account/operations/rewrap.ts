@@ -51,6 +51,7 @@ export class Rewrap {
   readonly keys: DataKeys;
   readonly escrow: Escrow;
   readonly #context: KeyContext;
+  readonly #untilNoLoss: (signal: AbortSignal | undefined) => Promise<void>;
   readonly #wraps: Wraps;
   readonly #released: ReleasedPieces;
   readonly #oldEscrows: OldEscrows;
@@ -64,8 +65,13 @@ export class Rewrap {
   /** True if the last pass has left the escrow alone, because the relay had not been read. */
   #awaitsRelay = false;
 
-  constructor(context: KeyContext) {
+  /** @param untilNoLoss waits while this device knows of a lost member */
+  constructor(
+    context: KeyContext,
+    untilNoLoss: (signal: AbortSignal | undefined) => Promise<void>,
+  ) {
     this.#context = context;
+    this.#untilNoLoss = untilNoLoss;
     this.keys = new DataKeys(context);
     this.#wraps = new Wraps(context, this.keys);
     this.#released = new ReleasedPieces(context, this.keys);
@@ -103,8 +109,10 @@ export class Rewrap {
    * devices and escrowed before it is used. A new device that has not read the relay yet may have
    * missed the account's key. It generates an `interim` key, which the other devices store but move
    * no documents to. A removed device can share no new key, so it keeps to its latest.
+   * It waits while a device that is known to be lost has the key.
    */
-  async currentKey(): Promise<DataKey> {
+  async currentKey(signal?: AbortSignal): Promise<DataKey> {
+    await this.#untilNoLoss(signal);
     return this.#currentKey();
   }
 

@@ -1,0 +1,115 @@
+/**
+ * Detects that this device knows of a lost device that is still a member. That one has the current
+ * data key, and would be sent a new one, so nothing may be encrypted until it is removed.
+ */
+import { lossesIn } from "../../../runtime/membership/loss.ts";
+import { proposalEventsIn } from "../../../runtime/membership/proceedings.ts";
+import {
+  blockedBy,
+  expiries,
+  notAgreed,
+  refusedBy,
+  stillOpen,
+} from "../../../runtime/membership/proposal-notes.ts";
+import { onlineMembers } from "./context.ts";
+import type { KeyContext } from "./key-change/context.ts";
+import { WEEK } from "./key-change/context.ts";
+import { NOT_ADOPTED } from "./recovery/outcome.ts";
+import type { RecoveryOutcomes } from "./recovery/outcome.ts";
+import { idsOf } from "./sharing.ts";
+
+/** Epochs after which an unconfirmed loss report, or an unanswered proposal to remove the device, expires. */
+export const REPORT_LIFETIME = 2 * WEEK;
+
+export interface KnownLoss {
+  readonly waitingFor: readonly string[];
+  /** What ends the wait. */
+  readonly error: string;
+  /** The epoch at which the report expires. */
+  readonly until: number;
+}
+
+/** A device does not count a report that names itself, which a thief may have made. */
+export function knownLoss(context: KeyContext, outcomes: RecoveryOutcomes): KnownLoss | undefined {
+  if (context.standing().membership !== "voter") return undefined;
+  if (outcomes.unfollowedRemoval() === undefined) return reported(context) ?? proposed(context);
+  const error =
+    "A recovery has removed a device that has the data key. Accept or refuse the recovery in policy.recovery.isWanted";
+  return { waitingFor: [context.device.id], error, until: Infinity };
+}
+
+/**
+ * Waits until this device knows of no lost member.
+ * @throws ProtocolError `InvalidState` if it cannot adopt the recovery that has removed one
+ */
+export async function untilNoLoss(
+  context: KeyContext,
+  outcomes: RecoveryOutcomes,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { reconciler, keys } = context;
+  const current = (): KnownLoss | undefined => knownLoss(context, outcomes);
+  for (let loss = current(); loss !== undefined; loss = current()) {
+    const hasEnded = (): boolean => {
+      if (outcomes.unfollowedRemoval() !== "diverged") return current() === undefined;
+      const [why, remedy] = NOT_ADOPTED.diverged;
+      throw keys.stateError(
+        `a lost device could read what this one encrypts: ${why}`,
+        `To go on, ${remedy}`,
+      );
+    };
+    const first = loss;
+    const hide = reconciler.show(() => {
+      const { waitingFor, error } = current() ?? first;
+      return { kind: "call", subject: "encryption", waitingFor, error };
+    });
+    await reconciler.until(hasEnded, { deadline: loss.until, signal }).finally(hide);
+  }
+}
+
+/** Looks for the report by which two devices of three remove the third. */
+function reported({ ledger, device, time }: KeyContext): KnownLoss | undefined {
+  for (const loss of lossesIn(ledger).filter(({ lost }) => lost !== device.id)) {
+    const { lost, reporter, witness, witnessed, outcome, isWithdrawn, isRefused } = loss;
+    const error = reportedError([lost]);
+    if (outcome !== undefined) return { waitingFor: [], error, until: Infinity };
+    const until = loss.reportedAt + REPORT_LIFETIME;
+    if (isWithdrawn || isRefused || time.epoch() >= until) continue;
+    return { waitingFor: [witnessed === undefined ? witness : reporter], error, until };
+  }
+  return undefined;
+}
+
+/** Looks for a proposal of `lost`. One of `removeDevice` has a plan, and its device is not lost. */
+function proposed(context: KeyContext): KnownLoss | undefined {
+  const { ledger, device, time, plans } = context;
+  for (const { event, proposal } of stillOpen(ledger, proposalEventsIn(ledger), time.epoch())) {
+    const lost = idsOf(proposal.removed.filter(({ kind }) => kind === "device"));
+    if (lost.length === 0 || lost.includes(device.id)) continue;
+    const isPlanned = plans
+      .all()
+      .some(
+        ({ leader, params }) =>
+          leader === proposal.from &&
+          params.height <= proposal.next.height &&
+          lost.every((id) => params.remove.includes(id)) &&
+          time.epoch() < params.deadline,
+      );
+    const isRefused =
+      blockedBy(ledger, event).length > 0 || refusedBy(ledger, event).includes(device.id);
+    if (isPlanned || isRefused) continue;
+    const silent = notAgreed(ledger, proposal.next.hash);
+    const waitingFor = idsOf(proposal.next.voters).filter(
+      (id) => silent.includes(id) || !onlineMembers(context).includes(id),
+    );
+    const expiry = expiries
+      .read(ledger)
+      .find(({ author, payload }) => author === proposal.from && payload.event === event);
+    return { waitingFor, error: reportedError(lost), until: expiry?.payload.at ?? Infinity };
+  }
+  return undefined;
+}
+
+function reportedError(lost: readonly string[]): string {
+  return `${lost.join(" and ")} is reported lost, and has the data key. Confirm or refuse that in policy.change`;
+}

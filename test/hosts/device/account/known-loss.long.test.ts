@@ -1,0 +1,102 @@
+/** A device that knows of a lost member encrypts nothing that the lost one could read. */
+import { expect, it } from "vitest";
+import { deviceOf } from "../parts.ts";
+import { DAY, HOUR } from "../world/world.ts";
+import { Scene, of } from "./scene.ts";
+
+const DATA = Uint8Array.of(7);
+
+/** Each begins the loss of the phone, and returns a function that gives the awaited user's answer. */
+const losses: Record<string, () => Promise<readonly [Scene, string, (answer: boolean) => void]>> = {
+  "a committed recovery": async () => {
+    const w = await Scene.create(["laptop", "phone"], ["bob"], { cooldown: HOUR });
+    await w.run(w.home("laptop").entrust([], of(1, "bob")));
+    await w.close("phone", "laptop");
+    await w.recover("bob", "new", ["phone"]);
+    await w.pass(2 * HOUR);
+    const answer = awaitAnswer(w, "laptop", "recovery");
+    await w.open("laptop");
+    return [w, "laptop", answer];
+  },
+  "a report among three": () => reported(["laptop", "phone", "tablet"]),
+  "a proposal among four": () => reported(["laptop", "phone", "tablet", "desk"]),
+};
+
+function awaitAnswer(w: Scene, name: string, question: "recovery" | "change") {
+  let answer = (_: boolean): void => undefined;
+  const given = new Promise<boolean>((resolve) => (answer = resolve));
+  w.device(name).policy = { [question]: () => given };
+  return answer;
+}
+
+async function reported(devices: readonly string[]) {
+  const w = await Scene.create(devices);
+  await w.close("phone");
+  const answer = awaitAnswer(w, "tablet", "change");
+  void w
+    .home("laptop")
+    .lost("phone")
+    .catch(() => undefined);
+  return [w, "tablet", answer] as const;
+}
+
+async function waiting(w: Scene, options = {}) {
+  await w.pass(60);
+  let isDone = false;
+  const ciphertext = w.home("laptop").encrypt(DATA, options);
+  void ciphertext.then(
+    () => (isDone = true),
+    () => undefined,
+  );
+  await w.pass(HOUR);
+  expect(isDone).toBe(false);
+  return { ciphertext };
+}
+
+it.each(Object.entries(losses))("waits in %s, and then uses a new key", async (_, begin) => {
+  const [w, awaited, answer] = await begin();
+  const { ciphertext } = await waiting(w);
+  expect((await w.home("laptop").status()).pending).toContainEqual(
+    expect.objectContaining({ kind: "call", subject: "encryption", waitingFor: [awaited] }),
+  );
+  answer(true);
+  const later = await w.run(ciphertext, 120);
+  const phone = await w.open("phone");
+  await expect(w.run(phone.decrypt(later))).rejects.toMatchObject({ code: "InvalidState" });
+  w.device("phone").errors.splice(0);
+});
+
+it("goes on after a refusal, a cancellation or the report's expiry", async () => {
+  const [w, , answer] = await reported(["laptop", "phone", "tablet"]);
+  const cancel = new AbortController();
+  const cancelled = await waiting(w, { signal: cancel.signal });
+  cancel.abort();
+  await expect(w.run(cancelled.ciphertext, 1)).rejects.toMatchObject({ reason: "Cancelled" });
+  await w.run((await waiting(w)).ciphertext, 14 * DAY);
+
+  void w
+    .home("laptop")
+    .lost("phone")
+    .catch(() => undefined);
+  const { ciphertext } = await waiting(w);
+  answer(false);
+  await w.run(ciphertext, 60);
+});
+
+it("holds neither the device that is reported, nor any during a planned removal", async () => {
+  const w = await Scene.create(["laptop", "phone", "tablet", "desk"]);
+  for (const name of ["tablet", "desk", "phone"]) awaitAnswer(w, name, "change");
+  void w
+    .home("laptop")
+    .removeDevice("desk")
+    .catch(() => undefined);
+  await w.pass(60);
+  await w.run(w.home("laptop").encrypt(DATA), 1);
+  void w
+    .home("laptop")
+    .lost("phone")
+    .catch(() => undefined);
+  await w.pass(60);
+  await w.run(w.home("phone").encrypt(DATA), 1);
+  expect(deviceOf(w.home("phone")).standing().name).toBe("voter");
+});
