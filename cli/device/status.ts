@@ -98,6 +98,7 @@ function statusLines(status: HomeStatus): readonly string[] {
           : `guardians: ${thresholdText(key.guardians)}`,
         ...(key.hasShare ? [] : ["no share on this device"]),
         ...(key.loweredFrom === undefined ? [] : [`threshold lowered from ${key.loweredFrom}`]),
+        ...(key.exposed ? ["removed devices can rebuild it, so replace it after a theft"] : []),
         ...(key.missing === undefined ? [] : [`share lost on ${key.missing.join(", ")}`]),
         ...(key.usable ? [] : [whyUnusable(key.keyset, status)]),
       ].join("; "),

@@ -25,6 +25,7 @@ import { separatedSince, switchesOf } from "./recovery-set/relay-switches.ts";
 import type { Standing } from "./standing.ts";
 import type { KitStatus } from "./kit-services.ts";
 import { kitWithKeysOr } from "./advice.ts";
+import { exposedKeysets } from "./exposed-keys.ts";
 import { escrowSharing } from "./secrets/escrow-sharing.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
@@ -37,6 +38,8 @@ export interface KeyStatus extends Sharing {
   readonly missing?: readonly string[];
   /** The threshold before a removal or a recovery forced it down. A `reshare` with a `threshold` restores or accepts it. */
   readonly loweredFrom?: number;
+  /** Present if removed devices hold enough shares to rebuild the key. If they may be in a thief's hands, call `replaceKey`. */
+  readonly exposed?: true;
   /** Whether enough holders are left to use the key. */
   readonly usable: boolean;
   /**
@@ -217,6 +220,7 @@ async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus
     usable: !isStranded(context, keyset),
     ...present({ guardians, missing: missing.length > 0 ? missing : undefined }),
     ...present({ loweredFrom: loweredFrom(context, keyset) }),
+    ...(exposedKeysets(context).includes(keyset) && { exposed: true }),
     recoverable: held !== undefined && recoverySet.isAcknowledgedFor(held),
   };
 }

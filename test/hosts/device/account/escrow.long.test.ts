@@ -118,6 +118,7 @@ it("follows no package that a guardian has certified with the lost phone's key",
   await w.pass(40 * DAY);
   w.crash("phone");
   await w.run((await w.recover("bob", "new")).recovered);
+  expect((await w.home("new").status()).keys).toMatchObject([{ exposed: true }]);
 
   const { account, groupKey } = publicPackage;
   const description = { keyset: "dkd", members: ["bob"], commitments: [groupKey] };
@@ -231,4 +232,34 @@ it("releases nothing before the cooldown's end, and changes the data key once if
   expect(dataKeyCount(w, "phone")).toBe(2);
   expect((await phone.status()).escrow).toEqual(of(2, ...GUARDIANS));
   w.device("new").errors.splice(0);
+});
+
+it.each<[string, (w: Scene) => Promise<unknown>, true | undefined]>([
+  ["one holder is removed", (w) => w.run(w.home("phone").lost("tablet")), undefined],
+  [
+    "two holders are removed with a resharing between them",
+    async (w) => {
+      for (const id of ["tablet", "laptop"]) await w.run(w.home("phone").removeDevice(id));
+    },
+    undefined,
+  ],
+  [
+    "two holders are lost at once",
+    async (w) => {
+      for (const id of ["tablet", "laptop"]) w.crash(id);
+      await w.run((await w.recover("bob", "new", ["tablet", "laptop"])).recovered);
+    },
+    true,
+  ],
+])("shows whether a 2-of-3 key is exposed after %s", async (_, change, exposed) => {
+  const devices = ["phone", "laptop", "tablet"];
+  const w = await Scene.create(devices, ["bob"], { cooldown: HOUR });
+  const phone = w.home("phone");
+  await w.run(phone.makeKey("dkd", of(2, ...devices)));
+  await w.run(phone.entrust("dkd", of(1, "bob")));
+  await change(w);
+  expect((await phone.status()).keys[0]?.exposed).toBe(exposed);
+  await w.run(phone.replaceKey("dkd"));
+  expect((await phone.status()).keys[0]?.exposed).toBeUndefined();
+  for (const id of ["tablet", "laptop"]) w.device(id).errors.splice(0);
 });
