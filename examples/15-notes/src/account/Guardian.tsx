@@ -11,7 +11,7 @@ export function Guardian({ home, status }: AccountProps): ReactNode {
   const [ticked, setTicked] = useState<readonly string[]>([]);
   const devices = home.constitution.voters.map(({ id }) => id);
   const lost = devices.filter((id) => ticked.includes(id));
-  const isEntrusted = status.keys.some((key) => key.guardians?.members.includes(home.id) === true);
+  const isEntrusted = status.escrow?.members.includes(home.id) === true;
   const isRecovering = status.recoveries.some(({ state }) => state === "open");
 
   async function recover(signal: AbortSignal): Promise<DeviceInvitation> {

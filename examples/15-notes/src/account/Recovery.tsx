@@ -5,17 +5,10 @@ import { Invite } from "./Invite.tsx";
 import { Members } from "./Members.tsx";
 import type { AccountProps } from "./Members.tsx";
 
-/** Guardians hold shares of this key, and the notes' keys are escrowed to it. */
-const KEY = "dkd";
-
 export function Recovery({ home, status }: AccountProps): ReactNode {
   const enabling = useTask();
-  const idsOf = (kind: string): string[] =>
-    status.members.filter((member) => member.kind === kind).map(({ id }) => id);
-  const devices = idsOf("device");
-  const guardians = idsOf("guardian");
-  const key = status.keys.find(({ keyset }) => keyset === KEY);
-  const holders = key?.guardians;
+  const guardians = status.guardians.map(({ id }) => id);
+  const holders = status.escrow;
   // `recoverable` is also true with a kit alone, so count the guardians that are up to date.
   const ready = status.guardians.filter(
     ({ id, behindSince }) => behindSince === undefined && holders?.members.includes(id) === true,
@@ -26,10 +19,8 @@ export function Recovery({ home, status }: AccountProps): ReactNode {
     : "Recovery is out of date. Ask your guardians to open Notes.";
 
   async function enable(): Promise<void> {
-    if (key === undefined)
-      await home.makeKey(KEY, { members: devices, threshold: Math.min(2, devices.length) });
     const majority = Math.floor(guardians.length / 2) + 1;
-    await home.entrust(KEY, { members: guardians, threshold: majority });
+    await home.entrust([], { members: guardians, threshold: majority });
   }
 
   return (
