@@ -39,7 +39,7 @@ import type { DueWork } from "./follow-up.ts";
 import type { Rewrap } from "./operations/rewrap.ts";
 import { readRecords, secretNotes } from "./secret-records.ts";
 import type { DataKey } from "./secrets/data-keys.ts";
-import { publishRecipientKey, sealTo, unseal } from "./secrets/recipients.ts";
+import { publishRecipientKey, recipientKeyOf, sealTo, unseal } from "./secrets/recipients.ts";
 
 /** The first release that reads encrypted sessions. */
 const ENCRYPTING_RELEASE = 6;
@@ -274,9 +274,7 @@ export class SessionReaders implements SessionEncryption {
   }
 
   #recipientKey(member: string): Uint8Array | undefined {
-    return secretNotes.RecipientKey.read(this.#context.ledger).find(
-      ({ author }) => author === member,
-    )?.payload.key;
+    return recipientKeyOf(this.#context.ledger, member);
   }
 
   async #unseal(event: SignedEvent): Promise<void> {
