@@ -28,9 +28,7 @@ import type {
   Sharing,
 } from "../../../runtime/session/host/encryption.ts";
 import { cancelled } from "../../../runtime/session/run/cancel.ts";
-import { Notifier } from "../../../runtime/time/notifier.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
-import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { voterIds } from "./calls.ts";
 import { onClose } from "./context.ts";
 import type { AccountContext } from "./context.ts";
@@ -260,17 +258,17 @@ export class SessionReaders implements SessionEncryption {
   async #ownKey(cancel: AbortSignal | undefined, epoch: number): Promise<Uint8Array | undefined> {
     const { device, time } = this.#context;
     if (!this.#hasDataKeys()) return device.signing.secretKey;
-    const current = this.#rewrap.currentKey();
-    const ended = new Notifier();
-    let hasEnded = false;
-    const end = (): void => {
-      hasEnded = true;
-      ended.notify();
-    };
-    current.then(end, end);
-    const signal = anySignal([cancel ?? [], this.#context.signal].flat());
-    const wait = { watch: ended.watch, signal, deadline: { time, epoch } };
-    return (await waitUntil(() => hasEnded, wait)) ? (await current).key : undefined;
+    const late = new AbortController();
+    const cancelTimer = epoch === Infinity ? undefined : time.at(epoch, () => late.abort());
+    const signal = anySignal([cancel ?? [], late.signal, this.#context.signal].flat());
+    try {
+      return (await this.#rewrap.currentKey(signal)).key;
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      throw error;
+    } finally {
+      cancelTimer?.();
+    }
   }
 
   #recipientKey(member: string): Uint8Array | undefined {

@@ -422,6 +422,24 @@ describe("a device", () => {
     expect(JSON.stringify(makeReceipt(thief, unaware.session.id))).not.toContain("diagnosis");
   });
 
+  it("starts no session while a lost device has the data key", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet"]);
+    await w.close("tablet");
+    await w.pass(60);
+    w.device("phone").policy.change = () => w.sleep(120).then(() => true);
+    w.home("phone").handle(clinic, () => DOCTOR);
+    const removal = w.home("laptop").lost("tablet");
+    await w.pass(10);
+    const [waiting, dropped] = [consult(w, "laptop", "phone"), consult(w, "laptop", "phone")];
+    await w.pass(10);
+    dropped.cancel();
+    await expect(w.run(dropped.result, 1)).rejects.toMatchObject({ reason: "Cancelled" });
+    for (const { session } of [waiting, dropped])
+      expect(ledgerOf(w, "laptop").events({ session: session.id })).toEqual([]);
+    await w.run(removal);
+    expect(await w.run(waiting.result, 60)).toBe("marked-diagnosis");
+  });
+
   it("gets a session with a veto from any participant that can read it", async () => {
     const w = await Scene.create(["laptop", "phone", "tablet"]);
     const { sessionKeys } = ledgerOf(w, "tablet");
