@@ -95,7 +95,9 @@ export class RestoredRoles {
     // A set's iterator also visits the entries that are added meanwhile.
     for (const id of begun) begun.add(callers.get(id) ?? id);
     return recentSessions(ledger)
-      .filter((state) => begun.has(state.id) && !callers.get(state.id) && !isOver(state))
+      .filter(
+        (state) => begun.has(state.id) && callers.get(state.id) === undefined && !isOver(state),
+      )
       .flatMap(({ id, participants }) =>
         rolesPlayedBy(participants, device)
           .filter((role) => !recordsIn(ledger, id).endOf(role, device).hasEnded)

@@ -24,7 +24,7 @@ import type {
 } from "../../../runtime/index.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { RESTORED } from "../../../runtime/session/journal/secret.ts";
-import { requireNoShare } from "../../../runtime/session/keys/share-in-inputs.ts";
+import { requireNoShare } from "../../../runtime/session/open/share-in-inputs.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";

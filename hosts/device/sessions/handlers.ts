@@ -14,6 +14,7 @@ import type { Participants } from "../../../dsl/model/role.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../../runtime/index.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
+import { isOpeningStep } from "../../../runtime/event/record.ts";
 import { sentParams } from "../../../runtime/event/session.ts";
 import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
 import { runHandlerWithRetries } from "../../../runtime/session/host/resume.ts";
@@ -304,7 +305,10 @@ function hasJoined(
   { ledger, device }: DeviceAgent,
   { session, resumed, undoes }: Invitation<unknown, Participants, unknown, unknown>,
 ): boolean {
-  const own = ledger.events({ session: session.id, authors: [device.id] }).map(abortCauseOf);
+  const own = ledger
+    .events({ session: session.id, authors: [device.id] })
+    .filter(({ step }) => !isOpeningStep(step))
+    .map(abortCauseOf);
   const hasOnlyDeclined = own.length > 0 && own.every((cause) => cause?.reason === "Declined");
   return undoes === true || (resumed === true && !hasOnlyDeclined);
 }

@@ -32,7 +32,7 @@ import { deviceHosting } from "../journal/hosting.ts";
 import { tellError } from "../journal/orphan.ts";
 import { storedInputsOf } from "../journal/secret.ts";
 import { keysToPin } from "../keys/pin.ts";
-import { requireNoShare } from "../keys/share-in-inputs.ts";
+import { requireNoShare } from "./share-in-inputs.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
 import { devicesWithoutKey, offeredBy, sealingKeysFor } from "../sealing/offers.ts";
 import { offerKey, renewKey } from "../sealing/one-time-keys.ts";

@@ -15,7 +15,7 @@ import { bindRoles, fieldOf, actionsForVersion, requireNoPrompts } from "../host
 import type { PromptingRun, RunOptions } from "../host/run.ts";
 import type { SessionHost } from "../host/session-host.ts";
 import { storedInputsOf } from "../journal/secret.ts";
-import { requireNoShare } from "../keys/share-in-inputs.ts";
+import { requireNoShare } from "./share-in-inputs.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { requireParams } from "./arguments.ts";
 import type { Invitation } from "./invitations.ts";

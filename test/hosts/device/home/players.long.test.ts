@@ -90,19 +90,20 @@ describe("with", () => {
     expect(await answered(world, to, starters)).toEqual(admitted);
     expect(handler).toHaveBeenCalledTimes(admitted.length);
     expect(world.errors).toEqual(
-      advice.map((list) => expect.stringContaining(`handler, { with: ${list} })`)),
+      advice.map((list): unknown => expect.stringContaining(`handler, { with: ${list} })`)),
     );
   });
 
   it.each([
     ["aunt", "guardian"],
-    ["tablet", "unknown"],
+    ["uncle", "unknown"],
   ])("is needed for %s in a family, whoever starts", async (other, kind) => {
     const world = new World();
-    const laptop = await world.account(["laptop", "phone", "tablet"], ["aunt"]);
+    const laptop = await world.account(["laptop", "phone"], ["aunt", "uncle"]);
     const participants = { seller: "laptop", bidder: ["phone", other] };
     laptop.start(auction, { ...terms, participants, pace: 1000 });
-    await world.run(laptop.removeDevice("tablet"));
+    await world.settle();
+    await world.run(laptop.removeDevice("uncle"));
     await world.settle();
     const handler = vi.fn<() => typeof terms>(() => terms);
     world.home("phone").handle(auction, handler);

@@ -11,7 +11,7 @@ import { partsOf } from "../../value/parts.ts";
 import { restore } from "../../value/snapshot.ts";
 import { GIVE_LOCK, TAKE_LOCK } from "../calls/session-locks.ts";
 import { storedInputs } from "../journal/inputs.ts";
-import { holdsShare } from "./leaks.ts";
+import { holdsShare } from "../keys/leaks.ts";
 import type { KeyHolder } from "../role/key-holder.ts";
 
 /**
