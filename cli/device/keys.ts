@@ -54,6 +54,7 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
             `The account has ${members.length} guardians. Type invite guardian, and have a friend join.`,
           );
         await home.entrust(keysets(), { members, threshold, signal });
+        if (home.constitution.guardians) await home.entrust([], { members, threshold, signal });
         print(`Any ${threshold} of ${members.join(", ")} can recover the account.`);
       },
     },

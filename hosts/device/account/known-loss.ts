@@ -17,9 +17,14 @@ import { WEEK } from "./key-change/context.ts";
 import { NOT_ADOPTED } from "./recovery/outcome.ts";
 import type { RecoveryOutcomes } from "./recovery/outcome.ts";
 import { idsOf } from "./sharing.ts";
+import type { Loss } from "../../../runtime/membership/loss.ts";
 
 /** Epochs after which an unconfirmed loss report, or an unanswered proposal to remove the device, expires. */
 export const REPORT_LIFETIME = 2 * WEEK;
+
+export function isPending({ isWithdrawn, isRefused, reportedAt }: Loss, now: number): boolean {
+  return !isWithdrawn && !isRefused && now < reportedAt + REPORT_LIFETIME;
+}
 
 export interface KnownLoss {
   readonly waitingFor: readonly string[];
@@ -70,42 +75,34 @@ export async function untilNoLoss(
 /** Looks for the report by which two devices of three remove the third. */
 function reported({ ledger, device, time }: KeyContext): KnownLoss | undefined {
   for (const loss of lossesIn(ledger).filter(({ lost }) => lost !== device.id)) {
-    const { lost, reporter, witness, witnessed, outcome, isWithdrawn, isRefused } = loss;
+    const { lost, reporter, witness, witnessed, outcome } = loss;
     const error = reportedError([lost]);
     if (outcome !== undefined) return { waitingFor: [], error, until: Infinity };
+    if (!isPending(loss, time.epoch())) continue;
     const until = loss.reportedAt + REPORT_LIFETIME;
-    if (isWithdrawn || isRefused || time.epoch() >= until) continue;
     return { waitingFor: [witnessed === undefined ? witness : reporter], error, until };
   }
   return undefined;
 }
 
-/** Looks for a proposal of `lost`. One of `removeDevice` has a plan, and its device is not lost. */
+/** Looks for a proposal of `lost`, which ends with its call. The removals of a key change resume, and their device is not lost. */
 function proposed(context: KeyContext): KnownLoss | undefined {
-  const { ledger, device, time, plans } = context;
+  const { ledger, device, time } = context;
   for (const { event, proposal } of stillOpen(ledger, proposalEventsIn(ledger), time.epoch())) {
     const lost = idsOf(proposal.removed.filter(({ kind }) => kind === "device"));
     if (lost.length === 0 || lost.includes(device.id)) continue;
-    const isPlanned = plans
-      .all()
-      .some(
-        ({ leader, params }) =>
-          leader === proposal.from &&
-          params.height <= proposal.next.height &&
-          lost.every((id) => params.remove.includes(id)) &&
-          time.epoch() < params.deadline,
-      );
+    const expiry = expiries
+      .read(ledger)
+      .find(({ author, payload }) => author === proposal.from && payload.event === event)?.payload;
+    if (expiry === undefined || expiry.resumable === true) continue;
     const isRefused =
       blockedBy(ledger, event).length > 0 || refusedBy(ledger, event).includes(device.id);
-    if (isPlanned || isRefused) continue;
+    if (isRefused) continue;
     const silent = notAgreed(ledger, proposal.next.hash);
     const waitingFor = idsOf(proposal.next.voters).filter(
       (id) => silent.includes(id) || !onlineMembers(context).includes(id),
     );
-    const expiry = expiries
-      .read(ledger)
-      .find(({ author, payload }) => author === proposal.from && payload.event === event);
-    return { waitingFor, error: reportedError(lost), until: expiry?.payload.at ?? Infinity };
+    return { waitingFor, error: reportedError(lost), until: expiry.at };
   }
   return undefined;
 }

@@ -40,7 +40,7 @@ import type { AccountContext } from "./context.ts";
 import type { DueWork } from "./follow-up.ts";
 import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
-import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
+import { guardiansOf, idsOf, isSameSharing, withoutFormer } from "./sharing.ts";
 import { isRecoveryKit } from "../../../runtime/account/kit.ts";
 import { neededShares } from "./kit-records.ts";
 import { ON_MEMBERS } from "./follow-up.ts";
@@ -195,7 +195,7 @@ export class Packages {
       .filter((one) => one.keyset === keyset)
       .filter(
         (one) =>
-          this.isOfCurrentKey(one) || (this.#isOfReplacedKey(one) && this.#isVouchedByDevice(one)),
+          this.isOfCurrentKey(one) || (this.#isOfReplacedKey(one) && this.isVouchedByDevice(one)),
       )
       .toSorted((a, b) => keys.ageOf(b) - keys.ageOf(a))
       .at(-1);
@@ -267,7 +267,7 @@ export class Packages {
    * Returns true if one of the account's devices recorded the package or led its dealing. For a
    * replaced key the certificate is not enough, since the key's thief can certify any package.
    */
-  #isVouchedByDevice({ recordedBy, certificate }: GuardianPackage): boolean {
+  isVouchedByDevice({ recordedBy, certificate }: GuardianPackage): boolean {
     const devices = idsOf(currentAndFormerDevices(this.#context.ledger));
     return (
       devices.some((id) => recordedBy.has(id)) || this.dealtByDeviceAt(certificate) !== undefined
@@ -296,8 +296,16 @@ export class Packages {
   }
 
   /** Returns true if `ofGuardians` has ranked this package. */
-  isKnown({ session }: PackageCertificate): boolean {
-    return this.#allOfGuardians().some(({ certificate }) => certificate.session === session);
+  isKnown(certificate: PackageCertificate): boolean {
+    return this.#withCertificate(certificate) !== undefined;
+  }
+
+  /** Compares the commitments too, since a forger can name any session. */
+  #withCertificate(wanted: PackageCertificate): GuardianPackage | undefined {
+    return this.#allOfGuardians().find(
+      ({ certificate }) =>
+        certificate.session === wanted.session && isSameDescription(certificate, wanted),
+    );
   }
 
   #isOfReplacedKey({ keyset, groupKey }: PublicPackage): boolean {
@@ -453,22 +461,40 @@ export class Packages {
     for (const shared of this.#allOfGuardians()) {
       const isLatest = shared === this.ofGuardians(shared.keyset);
       if (!this.isOfCurrentKey(shared) && !isLatest) continue;
-      const { certificate, serial, excluded, recordedBy } = shared;
+      const { certificate, recordedBy } = shared;
       const sessionParticipants = this.resharings.get(certificate.session)?.participants ?? {};
       const mustRecordAsParticipant = shared.members.includes(device.id)
         ? !recordedBy.has(device.id)
         : recordedBy.size === 0 && rolesPlayedBy(sessionParticipants, device.id).length > 0;
       const voters = idsOf(ledger.state.constitution.voters);
       const isUnrecordedByVoters = recordedBy.size > 0 && voters.every((id) => !recordedBy.has(id));
-      if (
+      const isDue =
         mustRecordAsParticipant ||
-        (isLatest && isUnrecordedByVoters && this.#context.standing().membership === "voter")
-      )
-        add(shared.id, () =>
-          guardianRecords.write(this.#context, { certificate, serial, excluded }),
-        );
+        (isLatest && isUnrecordedByVoters && this.#context.standing().membership === "voter");
+      if (isDue && this.#mayRecord(shared)) add(shared.id, () => this.#record(shared));
     }
     return work;
+  }
+
+  /** A device's record counts as its word for the package's guardians, so it gives none for a forged one. */
+  #mayRecord(shared: GuardianPackage): boolean {
+    return (
+      this.#context.standing().membership === "guardian" ||
+      this.#allOfGuardians().some(
+        (one) =>
+          one.keyset === shared.keyset && isSameSharing(one, shared) && this.isVouchedByDevice(one),
+      )
+    );
+  }
+
+  /** Records a known package of the guardians, unless this member has done so. */
+  recordOfGuardians(certificate: PackageCertificate): void {
+    const shared = this.#withCertificate(certificate);
+    if (shared?.recordedBy.has(this.#context.device.id) === false) this.#record(shared);
+  }
+
+  #record({ certificate, serial, excluded }: GuardianPackage): void {
+    guardianRecords.write(this.#context, { certificate, serial, excluded });
   }
 
   /**

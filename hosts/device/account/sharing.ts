@@ -25,6 +25,11 @@ export function isSameSet(a: readonly string[], b: readonly string[]): boolean {
   return a.toSorted().join() === b.toSorted().join();
 }
 
+/** Returns true if the sharing has at least its threshold of members. */
+export function isReachable(sharing: Sharing | undefined): sharing is Sharing {
+  return sharing !== undefined && sharing.members.length >= sharing.threshold;
+}
+
 /** Returns the sharing without the members that have left the account. */
 export function withoutFormer({ state }: Ledger, { members, threshold }: Sharing): Sharing {
   return { members: members.filter((id) => state.member(id) !== undefined), threshold };

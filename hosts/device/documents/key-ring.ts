@@ -7,7 +7,7 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { KeyContext } from "../account/key-change/context.ts";
-import { batchesIn } from "../account/secrets/batches.ts";
+import { trustedBatches } from "../account/secrets/batches.ts";
 import type { OldEscrow } from "../account/secrets/old-escrow.ts";
 import { awaitedBatches } from "../account/secrets/released-pieces.ts";
 import { dueSharing, isLost } from "../account/key-change/targets.ts";
@@ -173,7 +173,7 @@ export class KeyRing {
         escrowed.some((one) => equalBytes(one.groupKey, groupKey)) &&
         dueSharing(context, keyset) !== undefined,
     );
-    const inPieces = batchesIn(ledger)
+    const inPieces = trustedBatches(context)
       .filter(({ recipients, threshold }) => recipients.length >= threshold)
       .flatMap(({ ids }) => ids.filter((id) => !held.has(id)));
     const awaitsPieces = awaitedBatches(context).some(({ ids }) => ids.some((id) => !held.has(id)));

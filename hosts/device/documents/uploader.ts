@@ -417,7 +417,7 @@ export class Uploader {
     if (!isWrappedForKits(open, id) || hasUnsentKit(open.account)) return false;
     return (
       open.relay?.accountChannel.storedSets.isComplete === true ||
-      open.account.rewrap.escrow.isAcknowledged(id)
+      open.account.rewrap.escrow.areAcknowledged([id])
     );
   }
 

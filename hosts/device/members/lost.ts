@@ -34,7 +34,7 @@ import { DAY } from "../folder/options.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
 import { ON_MEMBERS } from "../account/follow-up.ts";
 import { awaitRelease, ready, until } from "../context/waits.ts";
-import { REPORT_LIFETIME } from "../account/known-loss.ts";
+import { REPORT_LIFETIME, isPending } from "../account/known-loss.ts";
 
 /** A report that a device is lost, whose removal this device has not adopted yet. */
 export interface LossStatus {
@@ -188,8 +188,8 @@ export class Losses {
     );
   }
 
-  #isPending({ isWithdrawn, isRefused, reportedAt }: Loss): boolean {
-    return !isWithdrawn && !isRefused && this.#open.time.epoch() < reportedAt + REPORT_LIFETIME;
+  #isPending(loss: Loss): boolean {
+    return isPending(loss, this.#open.time.epoch());
   }
 
   /**
@@ -265,14 +265,12 @@ export class Losses {
     open.account.keeper
       .attest((secret) => {
         const losses = lossesIn(open.ledger);
-        const isPending = losses.some(
-          (each) => each.report === loss.report && this.#isPending(each),
-        );
+        const isOpen = losses.some((each) => each.report === loss.report && this.#isPending(each));
         const mustNotSignAgain = losses.some(
           ({ outcome, witness, witnessed, isWithdrawn }) =>
             outcome !== undefined || (witness === id && witnessed !== undefined && !isWithdrawn),
         );
-        return isPending && !mustNotSignAgain
+        return isOpen && !mustNotSignAgain
           ? lossSignatures.sign(open, signLoss(loss, next, secret))
           : undefined;
       }, loss.reporter === id)

@@ -124,12 +124,15 @@ export class KeyChanges {
     requireMembers(guardians);
     if (Array.isArray(keysets)) requireNames("keysets", keysets);
     if (Array.isArray(keysets) && keysets.length === 0) return this.#entrustData(guardians);
-    return this.#propose(
+    await this.#propose(
       () => this.entrusting.draft([keysets].flat(), guardians),
       guardians,
       undefined,
       devices,
     );
+    // Otherwise fewer guardians could still recover the account than the caller has just chosen.
+    const named = this.#context.ledger.state.constitution.guardians;
+    if (guardians.threshold > (named?.threshold ?? Infinity)) await this.#entrustData(guardians);
   }
 
   async #entrustData(guardians: Sharing & KeyChangeOptions): Promise<void> {

@@ -29,7 +29,7 @@ import { holdersOf } from "../key-change/targets.ts";
 import type { Locks } from "../locks/locks.ts";
 import type { NewKey, NewSharing, Sharing } from "../options.ts";
 import { abortedBy } from "../session-log.ts";
-import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
+import { idsOf, isReachable, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import { requireRemovable } from "../removable.ts";
 import { postponedGuardians } from "../key-change/postponed.ts";
@@ -100,7 +100,7 @@ export class KeyGeneration {
     }
     this.#requireSelf(sharing);
     const named = ledger.state.constitution.guardians;
-    const ofData = named && named.members.length >= named.threshold ? named : undefined;
+    const ofData = isReachable(named) ? named : undefined;
     const guardians = entrust ? (this.#guardiansOf(["dkd", ...existing]) ?? ofData) : undefined;
     return {
       operation: "make",
@@ -237,13 +237,11 @@ export class KeyGeneration {
    */
   #guardiansOf(keysets: readonly string[]): Sharing | undefined {
     const { packages, ledger } = this.#context;
-    const [shared] = keysets.flatMap((keyset) => packages.held(keyset) ?? []);
-    if (shared === undefined) return undefined;
-    const { members, threshold } = withoutFormer(
-      ledger,
-      chosenGuardians(this.#context, shared.keyset) ?? shared,
-    );
-    const postponed = postponedGuardians(this.#context, shared.keyset);
+    const keyset = keysets.find((one) => packages.held(one) && chosenGuardians(this.#context, one));
+    const chosen = keyset === undefined ? undefined : chosenGuardians(this.#context, keyset);
+    if (keyset === undefined || chosen === undefined) return undefined;
+    const { members, threshold } = withoutFormer(ledger, chosen);
+    const postponed = postponedGuardians(this.#context, keyset);
     return { members: [...new Set([...members, ...postponed])], threshold };
   }
 

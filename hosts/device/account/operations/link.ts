@@ -162,7 +162,7 @@ export class Links {
       this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
     );
     const bound = { ...link, publicKey: Uint8Array.from(offers.publicKey) };
-    const ciphertext = await this.#encryption.encrypt(encode(bound));
+    const ciphertext = await this.#encryption.encrypt(encode(bound), { signal: call.signal });
     writeRecord(this.#context, "StoredLink", { serial: this.#nextSerial(), ciphertext });
     await unguarded(device.erasable).erase(secretName(own));
     return bound;

@@ -36,6 +36,8 @@ import { requireStanding } from "../refusal.ts";
 import { guardiansOf } from "../sharing.ts";
 import { ON_MEMBERS, ON_VOTERS } from "../follow-up.ts";
 import { outdatedError } from "../../../../runtime/ledger/format-support.ts";
+import type { RecoveryAttempt } from "../recovery-log.ts";
+import type { Voucher } from "../secrets/escrow-sharing.ts";
 
 /**
  * Epochs that the other devices wait for the first online device to rotate the data key. Two new
@@ -163,15 +165,15 @@ export class Rewrap {
    * On a device that is about to adopt a recovery: takes over the lost devices' notes on the escrow,
    * which their removal can retract.
    */
-  beforeAdopting(): Promise<void> {
+  beforeAdopting({ params }: RecoveryAttempt): Promise<void> {
     const context = this.#context;
-    const own = [context.device.id];
+    const next = (): Voucher | undefined => dueVoucher(context, params.packageHash);
     return this.#serialized(async () => {
-      await this.keys.all();
+      for (let voucher = next(); voucher !== undefined; voucher = next()) vouch(context, voucher);
+      // A damaged file, which the background work reports, must not keep a lost device in the account.
+      if ((await this.keys.all().catch(() => undefined)) === undefined) return;
       for (const step of this.#released.stepsToOpen()) await step();
       this.#released.keepUnopened();
-      for (let due = dueVoucher(context, own); due !== undefined; due = dueVoucher(context, own))
-        vouch(context, due);
     });
   }
 

@@ -163,7 +163,7 @@ export class SigningSessions {
     const unsealed = { ...content, mask: device.random(32) };
     const sealed = {
       ...SEALED_MARKER,
-      message: await this.#encryption.encrypt(encode(unsealed)),
+      message: await this.#encryption.encrypt(encode(unsealed), { signal: call.signal }),
     };
     const inputs = {
       key: unstored(key),

@@ -57,7 +57,7 @@ export const NOT_ADOPTED = {
 } as const;
 
 interface DataKeyKeeper {
-  readonly beforeAdopting: () => Promise<void>;
+  readonly beforeAdopting: (attempt: RecoveryAttempt) => Promise<void>;
 }
 
 export class RecoveryOutcomes {
@@ -172,6 +172,7 @@ export class RecoveryOutcomes {
       .find(
         (one) =>
           this.#outcomes.get(one.id) !== "refused" &&
+          !this.#hasNothingToAdopt(one) &&
           one.params.remove.some(({ device }) => ledger.state.member(device) !== undefined) &&
           recoveries.isAuthentic(one) &&
           this.#endorsedBase(one) !== undefined,
@@ -229,8 +230,9 @@ export class RecoveryOutcomes {
       idsOf(constitution.voters),
     );
     if (!wereAllVotersInvited || (!isGuardian && base.hash !== constitution.hash))
-      return async () =>
-        this.#reportNotAdopted(attempt, isGuardian ? "guardianDiverged" : "diverged");
+      return isGuardian
+        ? async () => this.#reportNotAdopted(attempt, "guardianDiverged")
+        : () => this.#noteDivergence(attempt);
     return isGuardian
       ? () => this.#adopt(attempt, base)
       : () => this.#askUserThenAdopt(attempt, base);
@@ -295,12 +297,22 @@ export class RecoveryOutcomes {
    * the user decided.
    */
   async #askUserThenAdopt(attempt: RecoveryAttempt, base: Constitution): Promise<void> {
-    const { recoveries, signal, ledger } = this.#context;
+    const { recoveries, signal, ledger, device } = this.#context;
     const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
       signal,
     });
-    if (!isWanted) this.#reportNotAdopted(attempt, "refused");
-    else if (ledger.state.constitution.hash === base.hash) await this.#adopt(attempt, base);
+    if (isWanted && ledger.state.constitution.hash === base.hash) await this.#adopt(attempt, base);
+    if (isWanted) return;
+    this.#reportNotAdopted(attempt, "refused");
+    if (!signal.aborted)
+      await unguarded(device.erasable).save(`refused-${attempt.id}`, Uint8Array.of(1));
+  }
+
+  /** A device whose user has refused the recovery, and has then changed the account, goes on without it. */
+  async #noteDivergence(attempt: RecoveryAttempt): Promise<void> {
+    const mark = await this.#context.device.erasable.load(`refused-${attempt.id}`);
+    if (mark === undefined) this.#reportNotAdopted(attempt, "diverged");
+    else this.#outcomes.set(attempt.id, "refused");
   }
 
   /**
@@ -316,7 +328,7 @@ export class RecoveryOutcomes {
       deadline: time.epoch() + WIND_DOWN_EPOCHS,
     });
     if (!this.#hasFinalOutcome(attempt) && !guardiansOf(ledger).includes(device.id))
-      await this.#dataKeys.beforeAdopting();
+      await this.#dataKeys.beforeAdopting(attempt);
     const roster = rosterAfter(ledger, attempt.params, base);
     if (!this.#hasFinalOutcome(attempt)) {
       beforeAdopting(this.#context, roster.constitution);

@@ -9,14 +9,16 @@ import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { scalars } from "../../../../runtime/crypto/ristretto.ts";
 import { commitmentsTo, shareAt } from "../../../../runtime/crypto/secret-sharing.ts";
 import type { AccountContext } from "../context.ts";
+import { isReachable } from "../sharing.ts";
 
 /** The name of the stand-in, which `policy` is also shown for `entrust([], …)`. No key can have it. */
 export const ACCOUNT_DATA = "account data";
 
 /** Returns this guardian's share, unless the constitution leaves it out or has too few guardians left. */
 export function standInShare({ ledger, device }: AccountContext): KeyShare | undefined {
-  const { members = [], threshold = 1 } = ledger.state.constitution.guardians ?? {};
-  if (!members.includes(device.id) || members.length < threshold) return undefined;
+  const named = ledger.state.constitution.guardians;
+  if (!isReachable(named) || !named.members.includes(device.id)) return undefined;
+  const { members, threshold } = named;
   const polynomial = Array.from({ length: threshold }, () => scalars.ONE);
   const about = { account: ledger.account, keyset: ACCOUNT_DATA, members };
   const publicPackage = publicPackageOf(about, commitmentsTo(polynomial));

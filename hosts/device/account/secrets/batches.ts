@@ -1,12 +1,18 @@
 /** Reads the `EscrowPiece` records, as originals or copies, and groups them by their split. */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
-import { copies, keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
+import {
+  copies,
+  currentAndFormerDevices,
+  keptNotes,
+} from "../../../../runtime/ledger/kept-notes.ts";
 import type { KeptNote } from "../../../../runtime/ledger/kept-notes.ts";
 import { secretNotes } from "../secret-records.ts";
 import type { SecretRecords, Split } from "../secret-records.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { idOfSplit } from "./pieces.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { escrowSharing } from "./escrow-sharing.ts";
 
 export type PieceRecord = KeptNote<SecretRecords["EscrowPiece"]>;
 
@@ -58,6 +64,24 @@ function readBatches(ledger: Ledger): readonly Batch[] {
     const [keepers, recipients] = [guardiansWith(isKept), guardiansWith(isPublished)];
     return { ...split, id, records, keepers, recipients };
   });
+}
+
+/**
+ * Returns the batches that this ledger has admitted, or that a device or the escrow's threshold of
+ * guardians has copied. Fewer could have copied records that the thief of a removed device has signed.
+ */
+export function trustedBatches(context: KeyContext): readonly Batch[] {
+  const all = batchesIn(context.ledger);
+  if (all.length === 0) return all;
+  const devices = idsOf(currentAndFormerDevices(context.ledger));
+  const threshold = escrowSharing(context)?.threshold ?? Infinity;
+  return all.filter(
+    ({ records, keepers: guardians }) =>
+      guardians.length >= threshold ||
+      records.some(
+        ({ isAdmitted, keepers }) => isAdmitted || keepers.some((id) => devices.includes(id)),
+      ),
+  );
 }
 
 /** The subject under which a piece is sealed to its guardian. It binds the height, which limits a release. */

@@ -17,21 +17,28 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { Sharing } from "../options.ts";
 import type { Basis } from "../secret-records.ts";
 import { authorsOf } from "../session-log.ts";
-import { guardiansOf, idsOf, isSameSharing } from "../sharing.ts";
+import { guardiansOf, idsOf, isReachable, isSameSharing } from "../sharing.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
 
 /** The first release that splits data keys. */
 export const SPLITS_DATA_KEYS = 6;
 
-interface Voucher {
+export interface Voucher {
   readonly certificate: PackageCertificate;
   /** Orders the account's vouchers. The guardians' own serials would let one of them bring an earlier package back. */
   readonly serial: number;
 }
 
+const MAX_SERIAL = 2 ** 52;
+
 const vouchers = noteType(
   "keys",
   "VouchForPackage",
-  record<Voucher>({ certificate: packageCertificate, serial: integer({ min: 1, max: 2 ** 52 }) }),
+  record<Voucher>({
+    certificate: packageCertificate,
+    serial: integer({ min: 1, max: MAX_SERIAL }),
+  }),
 );
 
 /** Returns the guardians and the threshold of the escrow, or `undefined` if nothing is entrusted. */
@@ -44,12 +51,12 @@ export function escrowSharing(context: KeyContext): Sharing | undefined {
  * a device that dealt to a forged package's guardians would vouch for those.
  */
 export function chosenGuardians(context: KeyContext, keyset: string): Sharing | undefined {
-  const { certificate } = latestVouchers(context).get(keyset) ?? {};
-  const isLatest =
-    certificate !== undefined &&
-    context.packages.isKnown(certificate) &&
-    newCertificate(context, keyset) === undefined;
-  return isLatest ? sharingIn(certificate) : context.packages.ofGuardians(keyset);
+  const { packages } = context;
+  const vouched = latestVouchers(context).get(keyset)?.certificate;
+  // The ledger has yet to get the records of that package.
+  if (vouched !== undefined && !packages.isKnown(vouched)) return packages.ofGuardians(keyset);
+  const certificate = newCertificate(context, keyset) ?? vouched;
+  return certificate && sharingIn(certificate);
 }
 
 /**
@@ -83,26 +90,28 @@ export function hasReached(context: KeyContext, { height, serial }: Basis): bool
 }
 
 /**
- * Returns the voucher that this device should write next: for a new package, or for one that no
- * device among `keepers` vouches for, since the relay keeps no notes of a removed device.
+ * Returns the voucher that this device should write next. Each device writes its own, since the
+ * removal of one can retract its notes.
+ * @param recovered the hash of the package through which a recovery has come, which needs no evidence
  */
-export function dueVoucher(
-  context: KeyContext,
-  keepers: readonly string[] = voterIds(context),
-): Voucher | undefined {
+export function dueVoucher(context: KeyContext, recovered?: Uint8Array): Voucher | undefined {
+  const { ledger, device } = context;
   const latest = latestVouchers(context);
-  for (const { keyset } of context.ledger.state.constitution.keys) {
-    const certificate = newCertificate(context, keyset);
-    if (certificate !== undefined) return { certificate, serial: highestSerial(context) + 1 };
+  const own = vouchers.read(ledger).filter(({ author }) => author === device.id);
+  for (const { keyset } of ledger.state.constitution.keys) {
+    const certificate = newCertificate(context, keyset, recovered);
+    if (certificate !== undefined)
+      return { certificate, serial: Math.min(highestSerial(context) + 1, MAX_SERIAL) };
     const voucher = latest.get(keyset);
-    const isKept = ({ author, payload }: Note<Voucher>): boolean =>
-      keepers.includes(author) && payload.certificate.session === voucher?.certificate.session;
-    if (voucher !== undefined && !vouchers.read(context.ledger).some(isKept)) return voucher;
+    const isSame = ({ payload }: Note<Voucher>): boolean =>
+      payload.certificate.session === voucher?.certificate.session;
+    if (voucher !== undefined && !own.some(isSame)) return voucher;
   }
   return undefined;
 }
 
 export function vouch(context: KeyContext, voucher: Voucher): void {
+  context.packages.recordOfGuardians(voucher.certificate);
   vouchers.write(context, voucher);
 }
 
@@ -116,14 +125,21 @@ export function mustReadRelayFirst(context: KeyContext): boolean {
   );
 }
 
-/** A key's first package needs no evidence, because one that version 0.5 has stored may have none left. */
-function newCertificate(context: KeyContext, keyset: string): PackageCertificate | undefined {
+/** A package that version 0.5 has stored may have no other evidence left than a device's record. */
+function newCertificate(
+  context: KeyContext,
+  keyset: string,
+  recovered: Uint8Array = new Uint8Array(),
+): PackageCertificate | undefined {
   const { packages } = context;
   const shared = packages.ofGuardians(keyset);
   if (shared === undefined) return undefined;
   const { certificate } = shared;
   const notes = validNotes(context).filter(({ payload }) => payload.certificate.keyset === keyset);
-  if (notes.length === 0) return certificate;
+  if (notes.length === 0)
+    return packages.isVouchedByDevice(shared) || equalBytes(shared.hash, recovered)
+      ? certificate
+      : undefined;
   if (notes.some(({ payload }) => payload.certificate.session === certificate.session))
     return undefined;
   const dealtAt = packages.dealtByDeviceAt(certificate) ?? -Infinity;
@@ -133,18 +149,24 @@ function newCertificate(context: KeyContext, keyset: string): PackageCertificate
   return dealtAt > -Infinity && notes.every(isLater) ? certificate : undefined;
 }
 
+/** A sharing with too few guardians left gives way to one of the same threshold, but to none of a lower. */
 function strongest(
   { ledger }: KeyContext,
   byKeyset: ReadonlyMap<string, Sharing>,
 ): Sharing | undefined {
   const { guardians, keys } = ledger.state.constitution;
-  const [ofKey] = ["dkd", ...keys.map(({ keyset }) => keyset)]
-    .flatMap((keyset) => byKeyset.get(keyset) ?? [])
-    .toSorted((a, b) => b.threshold - a.threshold);
-  const chosen = guardians ?? ofKey;
-  if (chosen === undefined) return undefined;
-  const members = guardiansOf(ledger).filter((id) => chosen.members.includes(id));
-  return { members, threshold: chosen.threshold };
+  const ofKeys = ["dkd", ...keys.map(({ keyset }) => keyset)].map((name) => byKeyset.get(name));
+  const present = guardiansOf(ledger);
+  return [guardians, ...ofKeys]
+    .flatMap((one) =>
+      one
+        ? { members: present.filter((id) => one.members.includes(id)), threshold: one.threshold }
+        : [],
+    )
+    .toSorted(
+      (a, b) => b.threshold - a.threshold || Number(isReachable(b)) - Number(isReachable(a)),
+    )
+    .at(0);
 }
 
 function vouchedSharings(context: KeyContext): ReadonlyMap<string, Sharing> {
@@ -163,13 +185,18 @@ function sharingIn({ members, commitments }: PackageCertificate): Sharing {
 /** By keyset. A package keeps its lowest serial, so that a replay cannot bring it back. */
 function latestVouchers(context: KeyContext): ReadonlyMap<string, Voucher> {
   const order = ({ certificate }: Voucher): string => certificate.session;
+  const isCurrent = ({ certificate: { keyset, session } }: Voucher): number =>
+    Number(context.packages.ofGuardians(keyset)?.certificate.session === session);
   const ascending = validNotes(context)
     .map(({ payload }) => payload)
-    .toSorted((a, b) => a.serial - b.serial || order(a).localeCompare(order(b), "en"));
-  const firsts = ascending.filter(
-    (voucher, at) => ascending.findIndex((other) => order(other) === order(voucher)) === at,
-  );
-  return new Map(firsts.map((voucher) => [voucher.certificate.keyset, voucher]));
+    .toSorted(
+      (a, b) =>
+        a.serial - b.serial ||
+        (order(a) === order(b) ? 0 : isCurrent(a) - isCurrent(b) || (order(a) < order(b) ? -1 : 1)),
+    );
+  const firsts = new Map<string, Voucher>();
+  for (const voucher of ascending) getOrMake(firsts, order(voucher), () => voucher);
+  return new Map([...firsts.values()].map((voucher) => [voucher.certificate.keyset, voucher]));
 }
 
 function validNotes(context: KeyContext): readonly Note<Voucher>[] {

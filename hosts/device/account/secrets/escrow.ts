@@ -7,8 +7,8 @@ import type { PendingWork } from "../follow-up.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Sharing } from "../options.ts";
 import { MAX_SPLIT_KEYS, readRecords, writeRecord } from "../secret-records.ts";
-import { idsOf, isSameSharing } from "../sharing.ts";
-import { batchesIn, pieceSubject } from "./batches.ts";
+import { idsOf, isReachable, isSameSharing } from "../sharing.ts";
+import { pieceSubject, trustedBatches } from "./batches.ts";
 import type { Batch } from "./batches.ts";
 import type { DataKey, DataKeys, Step } from "./data-keys.ts";
 import { basisOf, comingSharings, escrowSharing } from "./escrow-sharing.ts";
@@ -38,18 +38,18 @@ export class Escrow {
     const context = this.#context;
     return [escrowSharing(context) ?? [], comingSharings(context, context.device.id)]
       .flat()
-      .filter(({ members, threshold }) => members.length >= threshold)
+      .filter(isReachable)
       .flatMap((sharing) => this.#missingPieces(sharing));
   }
 
   /** Returns true if a threshold of guardians has acknowledged what it needs for every data key. */
   isComplete(): boolean {
-    const acknowledged = this.#acknowledgedIds();
-    return this.#ids().every((id) => acknowledged.has(id) || this.#old.isAcknowledged(id));
+    return this.areAcknowledged(this.#ids());
   }
 
-  isAcknowledged(id: string): boolean {
-    return this.#acknowledgedIds().has(id) || this.#old.isAcknowledged(id);
+  areAcknowledged(ids: readonly string[]): boolean {
+    const acknowledged = this.#acknowledgedIds();
+    return this.#old.areAcknowledged(ids.filter((id) => !acknowledged.has(id)));
   }
 
   /**
@@ -60,8 +60,7 @@ export class Escrow {
     const { ledger, packages } = this.#context;
     const { keys, guardians } = ledger.state.constitution;
     const canRecover =
-      keys.some(({ keyset }) => packages.held(keyset) !== undefined) ||
-      (guardians !== undefined && guardians.members.length >= guardians.threshold);
+      keys.some(({ keyset }) => packages.held(keyset) !== undefined) || isReachable(guardians);
     const hasKey = ({ ids, recipients, threshold }: Batch): boolean =>
       ids.includes(id) && recipients.length >= threshold;
     return !canRecover || this.#validBatches().some(hasKey) || this.#old.opensInAnyRecovery(id);
@@ -71,15 +70,14 @@ export class Escrow {
   neededSince(guardian: string): number | undefined {
     const { ledger, recoverySet, time } = this.#context;
     const sharing = escrowSharing(this.#context);
-    if (sharing?.members.includes(guardian) !== true) return undefined;
-    if (sharing.members.length < sharing.threshold) return undefined;
+    if (!isReachable(sharing) || !sharing.members.includes(guardian)) return undefined;
     const all = this.#validBatches().filter((batch) => isSameSharing(batch, sharing));
     const kept = new Set(
       all.flatMap(({ ids, keepers }) => (keepers.includes(guardian) ? ids : [])),
     );
     const lacking = this.#ids().filter((id) => !kept.has(id));
     if (recipientKeyOf(ledger, guardian) === undefined)
-      return lacking.every((id) => this.#old.isAcknowledged(id))
+      return this.#old.areAcknowledged(lacking)
         ? undefined
         : Math.min(recoverySet.lastAcknowledgedAt(guardian), time.epoch());
     const epochs = all
@@ -133,7 +131,7 @@ export class Escrow {
 
   /** A member without a vote has no keys to check the batches with. */
   #validBatches(): readonly Batch[] {
-    const all = batchesIn(this.#context.ledger);
+    const all = trustedBatches(this.#context);
     if (all.length === 0 || this.#context.standing().membership !== "voter") return all;
     return all.filter((batch) => this.#verdicts.get(batch.id) ?? this.#check(batch));
   }

@@ -10,7 +10,7 @@ import type { RecoveryAttempt } from "../recovery-log.ts";
 import { isVetoed } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { writeRecord } from "../secret-records.ts";
-import { authorsOf } from "../session-log.ts";
+import { abortedBy, authorsOf } from "../session-log.ts";
 import { batchesIn, pieceSubject } from "./batches.ts";
 import type { Batch, PieceRecord } from "./batches.ts";
 import { isPieceOf } from "./pieces.ts";
@@ -22,6 +22,8 @@ import {
   releaseSubject,
   releasersOf,
 } from "./released-pieces.ts";
+import { abortReasons } from "../../../../protocols/recovery/account.ts";
+import { abortsShowNoVeto } from "../../../../runtime/session/role/abort-reasons.ts";
 
 export class GuardianPieces {
   readonly #context: KeyContext;
@@ -106,20 +108,30 @@ export class GuardianPieces {
     return [...work, { subject, waitingFor: [device.id], run: () => this.#answerRequest() }];
   }
 
-  /** The endorsement shows that this guardian has approved, and has waited out the cooldown. */
+  /** A key from after the endorsement may be the one that the devices have made because the attempt has failed. */
   #unreleasedIn(attempt: RecoveryAttempt): readonly Batch[] {
-    const { ledger, recoveries, device, time } = this.#context;
+    const { ledger, recoveries, time } = this.#context;
     const isDealing =
       recoveries.sessions.isOpen(attempt, time.epoch()) &&
       recoveries.adopted(attempt) === undefined &&
       !isVetoed(ledger, attempt) &&
       recoveries
         .resharingsOf(attempt)
-        .some((child) => authorsOf(ledger, child, "member", "Join").length > 0) &&
-      endorsements
-        .read(ledger)
-        .some(({ author, payload }) => author === device.id && payload.session === attempt.id);
-    return isDealing ? this.#unreleased(attempt, batchesIn(ledger)) : [];
+        .some((child) => authorsOf(ledger, child, "member", "Join").length > 0);
+    const endorsedAt = isDealing ? this.#endorsedAt(attempt) : undefined;
+    if (endorsedAt === undefined) return [];
+    const earlier = batchesIn(ledger).filter(({ records }) =>
+      records.some(({ note }) => note.epoch <= endorsedAt),
+    );
+    return this.#unreleased(attempt, earlier);
+  }
+
+  /** An endorsement shows that this guardian has approved, and has waited out the cooldown. */
+  #endorsedAt({ id }: RecoveryAttempt): number | undefined {
+    const { ledger, device } = this.#context;
+    return endorsements
+      .read(ledger)
+      .find(({ author, payload }) => author === device.id && payload.session === id)?.epoch;
   }
 
   /** Returns the batches that the latest recovery's new device has asked for, and still lacks. */
@@ -128,7 +140,13 @@ export class GuardianPieces {
     const recovery = context.recoveries.latest();
     if (recovery === undefined || this.#refused.has(recovery.attempt.id)) return [];
     if (!hasRequested(context, recovery)) return [];
-    return this.#unreleased(recovery.attempt, awaitedBatches(context));
+    const { attempt } = recovery;
+    // A guardian with a lower threshold than the escrow's can commit in spite of a veto.
+    const wasVetoed =
+      isVetoed(context.ledger, attempt) &&
+      !abortsShowNoVeto(abortReasons(context.ledger, attempt, "owner"), []);
+    if (wasVetoed && this.#endorsedAt(attempt) === undefined) return [];
+    return this.#unreleased(attempt, awaitedBatches(context));
   }
 
   async #answerRequest(): Promise<void> {
@@ -140,8 +158,13 @@ export class GuardianPieces {
     const requested = (): readonly Batch[] =>
       recoveries.latest() === recovery ? this.#requested() : [];
     const isLate = (): boolean => requested().length === 0;
+    // An approval that this guardian has withdrawn does not count.
+    const hasLeft =
+      abortedBy(ledger, attempt, "guardian").includes(context.device.id) &&
+      this.#endorsedAt(attempt) === undefined;
+    const question = hasLeft ? `${attempt.id}-again` : attempt.id;
     const isWanted = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-      confirmRecovery(context, attempt.id, recoveries.request(attempt, base), asking),
+      confirmRecovery(context, question, recoveries.request(attempt, base), asking),
     );
     if (isWanted === false) this.#refused.add(attempt.id);
     if (isWanted === true) await this.#serialized(() => this.#release(attempt, requested));

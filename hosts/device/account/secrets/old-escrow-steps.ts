@@ -39,13 +39,15 @@ export class OldEscrows {
     this.#keys = keys;
   }
 
-  /** Returns true if the data key is escrowed to a current key that the guardians can recover now. */
-  isAcknowledged(id: string): boolean {
+  /** Returns true if each data key is escrowed to a current key that the guardians can recover now. */
+  areAcknowledged(ids: readonly string[]): boolean {
     const { ledger, packages, recoverySet } = this.#context;
-    if (this.#escrowsOf(id).length === 0) return false;
-    return ledger.state.constitution.keys
+    const stored = ids.length === 0 ? [] : this.#stored();
+    if (stored.length === 0) return ids.length === 0;
+    const keys = ledger.state.constitution.keys
       .flatMap(({ keyset }) => packages.recoverable(keyset) ?? [])
-      .some((shared) => recoverySet.isAcknowledgedFor(shared) && this.#isEscrowedTo(shared, id));
+      .filter((shared) => recoverySet.isAcknowledgedFor(shared));
+    return ids.every((id) => keys.some((shared) => this.#isEscrowedTo(shared, id, stored)));
   }
 
   /**
@@ -59,17 +61,23 @@ export class OldEscrows {
     );
     const current = held.filter((shared) => packages.isOfCurrentKey(shared));
     const restored = current.length > 0 ? current : held;
-    return restored.length > 0 && restored.every((shared) => this.#isEscrowedTo(shared, id));
+    return (
+      restored.length > 0 &&
+      restored.every((shared) => this.#isEscrowedTo(shared, id, this.#stored()))
+    );
   }
 
-  #escrowsOf(id: string): readonly OldEscrow[] {
-    const all = this.#context.recoverySet.trusted(escrows).map(({ payload }) => payload);
-    return all.filter((escrow) => escrow.id === id);
+  #stored(): readonly OldEscrow[] {
+    return this.#context.recoverySet.trusted(escrows).map(({ payload }) => payload);
   }
 
   /** A member that lacks the data key cannot verify its escrow. */
-  #isEscrowedTo({ groupKey }: Pick<GroupKey, "groupKey">, id: string): boolean {
-    const stored = this.#escrowsOf(id).filter((escrow) => equalBytes(escrow.groupKey, groupKey));
+  #isEscrowedTo(
+    { groupKey }: Pick<GroupKey, "groupKey">,
+    id: string,
+    among: readonly OldEscrow[],
+  ): boolean {
+    const stored = among.filter((one) => one.id === id && equalBytes(one.groupKey, groupKey));
     const key = this.#keys.loaded.find((one) => one.id === id)?.key;
     if (key === undefined || stored.length === 0) return stored.length > 0;
     const expected = getOrMake(this.#expected, id + toHex(groupKey), () =>

@@ -8,7 +8,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { AdoptedRecovery, RecoveryAttempt } from "../recovery-log.ts";
 import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
-import { batchesIn } from "./batches.ts";
+import { batchesIn, trustedBatches } from "./batches.ts";
 import type { Batch, PieceRecord } from "./batches.ts";
 import type { DataKeys, Step } from "./data-keys.ts";
 import { isPieceOf, joinPieces } from "./pieces.ts";
@@ -93,7 +93,7 @@ export function awaitedBatches(context: KeyContext): readonly Batch[] {
   const wraps = readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to));
   const held = new Set(idsOf(wraps));
   const releasers = releasersOf(ledger, recovery.attempt);
-  return batchesIn(ledger).filter(
+  return trustedBatches(context).filter(
     (batch) =>
       batch.ids.some((id) => !held.has(id)) &&
       batch.recipients.length >= batch.threshold &&

@@ -10,6 +10,7 @@ import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
 import type { DataKeys, Step } from "./data-keys.ts";
 import { SPLITS_DATA_KEYS, comingSharings, escrowSharing, hasReached } from "./escrow-sharing.ts";
 import { recipientKeyOf } from "./recipients.ts";
+import { isReachable } from "../sharing.ts";
 
 /** Returns the devices and guardians that keep the account from using only pieces. */
 export function awaitedUpgrades(context: KeyContext): readonly string[] {
@@ -35,10 +36,14 @@ function notUpgraded({ ledger }: KeyContext, members: readonly string[]): readon
   return members.filter((id) => releaseOf(ledger, id) < SPLITS_DATA_KEYS);
 }
 
-/** Returns none while a guardian could not help to recover the next key. */
+/** Returns none while the guardians could recover the next key less well than this one. */
 function withOldEscrow(context: KeyContext): readonly string[] {
-  const guardians = escrowSharing(context)?.members ?? [];
-  if (guardians.some((id) => recipientKeyOf(context.ledger, id) === undefined)) return [];
+  const { ledger, packages } = context;
+  const sharing = escrowSharing(context);
+  const isReady = isReachable(sharing)
+    ? sharing.members.every((id) => recipientKeyOf(ledger, id) !== undefined)
+    : ledger.state.constitution.keys.every(({ keyset }) => packages.held(keyset) === undefined);
+  if (!isReady) return [];
   return readRecords(context, "EscrowedDataKey").map(({ id }) => id);
 }
 

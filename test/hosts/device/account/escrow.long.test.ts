@@ -15,6 +15,7 @@ import { found } from "../../../runtime/stage.ts";
 import { deviceOf } from "../parts.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { Scene, of } from "./scene.ts";
+import type { KeyShare } from "../../../../protocols/index.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
 const DATA = Uint8Array.of(7);
@@ -112,29 +113,56 @@ it.each([
   },
 );
 
+/** The guardian bob certifies a package for itself alone, with a whole key that a thief has given it. */
+async function forge(w: Scene, { secret, publicPackage }: KeyShare): Promise<void> {
+  const { account, groupKey, keyset } = publicPackage;
+  const description = { keyset, members: ["bob"], commitments: [groupKey] };
+  const statement = shareStatement("00", "bob", found(describedPackage(account, description)));
+  const proofs = [proveFactor(scalars.fromBytes(secret), statement, seededEntropy(1, "proof"))];
+  const certificate = { ...description, session: "00", proofs };
+  const { agent, shares } = w.on("bob");
+  await shares.save({ secret, publicPackage: found(certifiedPackage(account, certificate)) });
+  const serial = 2 ** 50;
+  noteType("keys", "RecordGuardianPackage", anything()).write(agent, {
+    certificate,
+    serial,
+    excluded: [],
+  });
+  noteType("keys", "VouchForPackage", anything()).write(agent, { certificate, serial });
+}
+
+it("gives no pieces for a forged package of a key that was never entrusted", async () => {
+  const w = await Scene.create(["laptop"], ["bob"]);
+  const laptop = w.home("laptop");
+  await w.run(laptop.makeKey("dkd", of(1, "laptop")));
+  await forge(w, found(await laptop.account.key("dkd")));
+  await w.pass(HOUR);
+  await w.run(laptop.makeKey("sig", of(1, "laptop")));
+  await w.run(laptop.replaceKey("dkd"));
+  expect(await readersOf(w, "laptop")).toEqual([]);
+  expect((await laptop.status()).escrow).toBeUndefined();
+});
+
+it("still follows an entrust after a voucher with the highest serial", async () => {
+  const { w, phone } = await entrusted();
+  const { agent } = w.on("phone");
+  const { certificate } = found(deviceOf(phone).account.packages.ofGuardians("dkd"));
+  noteType("keys", "VouchForPackage", anything()).write(agent, { certificate, serial: 2 ** 52 });
+  for (const sharing of [of(2, "bob", "cy"), of(3, ...GUARDIANS), of(2, "cy", "di")]) {
+    await w.run(phone.entrust("dkd", sharing));
+    expect((await phone.status()).escrow).toEqual(sharing);
+  }
+});
+
 it("follows no package that a guardian has certified with the lost phone's key", async () => {
   const { w, phone } = await entrusted();
-  const { secret, publicPackage } = found(await phone.account.key("dkd"));
+  const stolen = found(await phone.account.key("dkd"));
   await w.pass(40 * DAY);
   w.crash("phone");
   await w.run((await w.recover("bob", "new")).recovered);
   expect((await w.home("new").status()).keys).toMatchObject([{ exposed: true }]);
 
-  const { account, groupKey } = publicPackage;
-  const description = { keyset: "dkd", members: ["bob"], commitments: [groupKey] };
-  const statement = shareStatement("00", "bob", found(describedPackage(account, description)));
-  const proofs = [proveFactor(scalars.fromBytes(secret), statement, seededEntropy(1, "proof"))];
-  const certificate = { ...description, session: "00", proofs };
-  await w
-    .on("bob")
-    .shares.save({ secret, publicPackage: found(certifiedPackage(account, certificate)) });
-  const { agent } = w.on("bob");
-  noteType("keys", "RecordGuardianPackage", anything()).write(agent, {
-    certificate,
-    serial: 2 ** 50,
-    excluded: [],
-  });
-  noteType("keys", "VouchForPackage", anything()).write(agent, { certificate, serial: 2 ** 50 });
+  await forge(w, stolen);
   await w.close("cy", "di");
   await w.pass(HOUR);
   expect((await w.home("new").status()).keys).toMatchObject([{ guardians: of(1, "bob") }]);

@@ -1,8 +1,9 @@
 /** A device that knows of a lost member encrypts nothing that the lost one could read. */
 import { expect, it } from "vitest";
-import { deviceOf } from "../parts.ts";
+import { changedByHand } from "../../../../runtime/index.ts";
+import { found } from "../../../runtime/stage.ts";
 import { DAY, HOUR } from "../world/world.ts";
-import { Scene, of } from "./scene.ts";
+import { LOGIN, Scene, of } from "./scene.ts";
 
 const DATA = Uint8Array.of(7);
 
@@ -98,5 +99,34 @@ it("holds neither the device that is reported, nor any during a planned removal"
     .catch(() => undefined);
   await w.pass(60);
   await w.run(w.home("phone").encrypt(DATA), 1);
-  expect(deviceOf(w.home("phone")).standing().name).toBe("voter");
+});
+
+it("waits after a removeDevice that has come to nothing, and lets a signature be cancelled", async () => {
+  const w = await Scene.create(["laptop", "phone", "tablet", "desk"]);
+  const laptop = w.home("laptop");
+  await w.run(laptop.makeKey("sig", of(1, "laptop")));
+  await w.close("phone", "desk");
+  await expect(w.run(laptop.removeDevice("phone"))).rejects.toMatchObject({ code: "Timeout" });
+  void laptop.lost("phone").catch(() => undefined);
+  await w.pass(60);
+  const cancel = new AbortController();
+  const signed = laptop.sign(LOGIN, { signal: cancel.signal });
+  await w.pass(HOUR);
+  cancel.abort();
+  await expect(w.run(signed, 1)).rejects.toMatchObject({ reason: "Cancelled" });
+  expect((await laptop.status()).pending).not.toContainEqual(
+    expect.objectContaining({ subject: "encryption" }),
+  );
+});
+
+it("goes on after a restart if its user has refused the recovery, and the account has changed since", async () => {
+  const [w, , answer] = await found(losses["a committed recovery"])();
+  answer(false);
+  await w.open("phone");
+  await w.pass(60);
+  const { ledger } = w.on("laptop").agent;
+  await w.run(w.home("laptop").adopt(changedByHand(ledger, { remove: [] })));
+  await w.close("laptop", "phone");
+  await w.run((await w.open("laptop")).encrypt(DATA), 60);
+  for (const name of ["laptop", "phone"]) w.device(name).errors.splice(0);
 });

@@ -128,6 +128,17 @@ it("keeps the named guardians in step with the members, and gives them later key
   w.device("bob").errors.splice(0);
 });
 
+it("raises the named threshold along with a key's, and lowers none unasked", async () => {
+  const w = await Scene.create(["phone"], GUARDIANS);
+  const phone = w.home("phone");
+  await w.run(phone.entrust([], of(1, "bob")));
+  await w.run(phone.makeKey("dkd", of(1, "phone")));
+  await w.run(phone.entrust("dkd", of(2, ...GUARDIANS)));
+  await w.run(phone.entrust("dkd", of(1, "cy")));
+  expect(phone.constitution.guardians).toEqual(of(2, ...GUARDIANS));
+  expect(await phone.status()).toMatchObject({ recoverable: true, escrow: of(2, ...GUARDIANS) });
+});
+
 it("lets no proposal name guardians unseen", async () => {
   const { phone } = await named();
   const amend = (change: object) => () => amendConstitution(phone.constitution, change, () => []);
