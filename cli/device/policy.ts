@@ -15,7 +15,7 @@ import type { Ask } from "./command.ts";
 import { durationInWords, kitRecoveryQuestion, recoveryQuestion } from "./recovery.ts";
 import { signBytesQuestion } from "./sign-bytes.ts";
 import { thresholdText } from "./status.ts";
-import { ACCOUNT_DATA } from "../../hosts/device/account/recovery/stand-in.ts";
+import { ACCOUNT_DATA } from "../../hosts/device/account/stand-in.ts";
 
 interface PolicyOptions {
   readonly ask: Ask;

@@ -38,7 +38,7 @@ import { kitVerdicts, kitsOf } from "./kit-records.ts";
 import { packageHash as hashOf, publicPackageOf } from "../../../protocols/shared-key.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { cooldownOfKit, isKitId } from "../../../runtime/account/kit.ts";
-import { ACCOUNT_DATA } from "./recovery/stand-in.ts";
+import { ACCOUNT_DATA } from "./stand-in.ts";
 
 export type RecoveryAttempt = LoggedSession<RecoveryParams>;
 

@@ -23,7 +23,7 @@ import type { Entrusting } from "./operations/entrust.ts";
 import { voterIds } from "./calls.ts";
 import { separatedSince, switchesOf } from "./recovery-set/relay-switches.ts";
 import type { Standing } from "./standing.ts";
-import type { KitStatus } from "./kit-services.ts";
+import type { KitStatus, KitsReport } from "./kit-services.ts";
 import { kitWithKeysOr } from "./advice.ts";
 import { exposedKeysets } from "./exposed-keys.ts";
 import { escrowSharing } from "./secrets/escrow-sharing.ts";
@@ -126,7 +126,7 @@ export async function statusOf(
   rewrap: Rewrap,
   entrusting: Entrusting,
 ): Promise<AccountStatus> {
-  const { ledger, reconciler, recoverySet } = context;
+  const { ledger, recoverySet } = context;
   const keys = await Promise.all(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
@@ -135,27 +135,7 @@ export async function statusOf(
   await rewrap.keys.all().catch(() => undefined);
   const isMember = context.standing().membership !== "removed";
   const attempts = recoveryStatus(context);
-  const open = attempts.filter(({ state }) => state === "open");
-  // A removed device has no work left, except its own calls and the delivery of a veto.
-  const pending = isMember
-    ? [
-        ...(await reconciler.pending()),
-        ...keys
-          .filter(({ keyset }) => isLost(context, keyset))
-          .map((key) => lostKeyWork(context, key)),
-        ...report.pending,
-        ...pendingProposals(context),
-        ...pendingSessions(context),
-        ...pendingRecoveryStart(context),
-        ...open.map((attempt) => pendingRecovery(context, attempt)),
-      ]
-    : [
-        ...reconciler.shown(),
-        ...pendingSessions(context),
-        ...open
-          .map((attempt) => pendingRecovery(context, attempt))
-          .filter(({ error }) => error !== undefined),
-      ];
+  const pending = await pendingOf(context, keys, attempts, report);
   const entrusted = keys.filter(
     ({ keyset, guardians }) =>
       guardians !== undefined ||
@@ -195,6 +175,36 @@ export async function statusOf(
     recoveries: attempts,
     pending,
   };
+}
+
+/** A removed device has no work left, except its own calls and the delivery of a veto. */
+async function pendingOf(
+  context: KeyContext,
+  keys: readonly KeyStatus[],
+  attempts: readonly RecoveryStatus[],
+  report: KitsReport,
+): Promise<readonly PendingWork[]> {
+  const { reconciler } = context;
+  const open = attempts.filter(({ state }) => state === "open");
+  return context.standing().membership !== "removed"
+    ? [
+        ...(await reconciler.pending()),
+        ...keys
+          .filter(({ keyset }) => isLost(context, keyset))
+          .map((key) => lostKeyWork(context, key)),
+        ...report.pending,
+        ...pendingProposals(context),
+        ...pendingSessions(context),
+        ...pendingRecoveryStart(context),
+        ...open.map((attempt) => pendingRecovery(context, attempt)),
+      ]
+    : [
+        ...reconciler.shown(),
+        ...pendingSessions(context),
+        ...open
+          .map((attempt) => pendingRecovery(context, attempt))
+          .filter(({ error }) => error !== undefined),
+      ];
 }
 
 function lostKeyWork(context: KeyContext, { keyset }: KeyStatus): PendingWork {

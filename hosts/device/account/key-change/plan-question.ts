@@ -26,7 +26,7 @@ import type { Answer } from "./quorums.ts";
 import { holdersOf, dealersFor } from "./targets.ts";
 import { isKitId } from "../../../../runtime/account/kit.ts";
 import { mayHideLaterPlan } from "./superseded.ts";
-import { ACCOUNT_DATA } from "../recovery/stand-in.ts";
+import { ACCOUNT_DATA } from "../stand-in.ts";
 
 export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };

@@ -52,7 +52,7 @@ import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 import { kitMembers } from "../kit-records.ts";
-import { ACCOUNT_DATA, shareToDeal } from "../recovery/stand-in.ts";
+import { ACCOUNT_DATA, shareToDeal } from "../stand-in.ts";
 import { GuardianPieces } from "../secrets/guardian-pieces.ts";
 
 type RecoveryInvitation =

@@ -29,7 +29,7 @@ import type { Recoveries } from "./recover.ts";
 import { kitOr } from "../advice.ts";
 import { requireStanding } from "../refusal.ts";
 import type { Standing } from "../standing.ts";
-import { standInShare } from "../recovery/stand-in.ts";
+import { standInShare } from "../stand-in.ts";
 
 /** A guardian that is left behind may still recover, since thieves may have made the change. */
 const GUARDIAN: readonly Standing[] = ["guardian", "left-behind"];

@@ -32,7 +32,7 @@ import { rosterAfter } from "../recovery-log.ts";
 import type { RecoveryAttempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 import { ON_MEMBERS } from "../follow-up.ts";
-import { shareToDeal } from "./stand-in.ts";
+import { shareToDeal } from "../stand-in.ts";
 
 /** Epochs to let a committed session write its end records before the roster changes. */
 const WIND_DOWN_EPOCHS = 3;

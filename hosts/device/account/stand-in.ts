@@ -3,13 +3,13 @@
  * sharing among the guardians that the constitution names. Its hash binds them and their threshold,
  * and their signatures are the authority for the recovery.
  */
-import type { KeyShare } from "../../../../protocols/index.ts";
-import { memberNumber, packageHash, publicPackageOf } from "../../../../protocols/shared-key.ts";
-import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import { scalars } from "../../../../runtime/crypto/ristretto.ts";
-import { commitmentsTo, shareAt } from "../../../../runtime/crypto/secret-sharing.ts";
-import type { AccountContext } from "../context.ts";
-import { isReachable } from "../sharing.ts";
+import type { KeyShare } from "../../../protocols/index.ts";
+import { memberNumber, packageHash, publicPackageOf } from "../../../protocols/shared-key.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { scalars } from "../../../runtime/crypto/ristretto.ts";
+import { commitmentsTo, shareAt } from "../../../runtime/crypto/secret-sharing.ts";
+import type { AccountContext } from "./context.ts";
+import { isReachable } from "./sharing.ts";
 
 /** The name of the stand-in, which `policy` is also shown for `entrust([], …)`. No key can have it. */
 export const ACCOUNT_DATA = "account data";
