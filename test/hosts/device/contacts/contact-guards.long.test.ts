@@ -347,7 +347,9 @@ describe("a session's file", () => {
     const { files } = party.context;
     files.write("archive", files.read("open", tea.tag));
     party.restart();
-    expect([party.open, files.openTags()]).toEqual([[], []]);
+    expect(party.open).toEqual([]);
+    // The open file stays until the session's side effects are settled.
+    await expect.poll(() => files.openTags()).toEqual([]);
   });
 });
 
