@@ -1,6 +1,7 @@
 /** Planned changes of members and keys. */
 import assert from "node:assert/strict";
-import type { KeyStatus, Sharing } from "../../../../hosts/device/index.ts";
+import { isDeepStrictEqual } from "node:util";
+import type { Home, KeyStatus, Sharing } from "../../../../hosts/device/index.ts";
 import { accepted } from "../../../../dsl/index.ts";
 import type { Member } from "../../../../runtime/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
@@ -9,6 +10,7 @@ import { attempt, call } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { drawPace } from "./everyday.ts";
 import type { Life, Operation, Plan } from "./life.ts";
+import { DATA } from "./observer/choices.ts";
 import { allOf, holdersOf, shares, votes } from "./prediction.ts";
 import type { Terms } from "./prediction.ts";
 
@@ -90,6 +92,33 @@ const makeKey: Plan = (life, { status: { keys } }) => {
   };
 };
 
+/** Tells the observer how many guardians the owner wants. */
+async function choosing(
+  { observer }: Life,
+  home: Home,
+  keyset: string,
+  { threshold }: Sharing,
+  entrust: () => Promise<unknown>,
+): Promise<void> {
+  observer.choices.ask(keyset, threshold);
+  await entrust();
+  observer.choices.confirm(keyset, threshold, home.account.agent.ledger.ends(home.id)[0]);
+}
+
+/** It takes the devices' votes, and no guardian. */
+const entrustData: Plan = (life) => {
+  if (life.guardians.length === 0) return undefined;
+  const [on, sharing] = [life.pick(life.callers), sharingAmong(life, life.guardians)];
+  const escrow = { ...sharing, members: sharing.members.toSorted() };
+  const needs = isDeepStrictEqual(escrow, { ...life.constitution.guardians }) ? [] : [votes(life)];
+  const run: Call<void>["run"] = async (home, options) => {
+    await choosing(life, home, DATA, sharing, () => home.entrust([], { ...sharing, ...options }));
+    assert.deepEqual((await home.status()).escrow, escrow);
+  };
+  return () =>
+    call(life, { ...change, on, what: `entrust [] ${JSON.stringify(sharing)}`, needs, run });
+};
+
 function changeKey(method: "reshare" | "replaceKey" | "entrust"): Plan {
   return (life, { status }) => {
     const holders = method === "entrust" ? "guardians" : "devices";
@@ -108,7 +137,8 @@ function changeKey(method: "reshare" | "replaceKey" | "entrust"): Plan {
     ];
     const run: Call<void>["run"] = async (home, options) => {
       if (method !== "entrust") life.model.chosen.delete(keyset);
-      await home[method](keyset, { ...given, ...options });
+      const changing = (): Promise<unknown> => home[method](keyset, { ...given, ...options });
+      await (method === "entrust" ? choosing(life, home, keyset, sharing, changing) : changing());
       if (method !== "entrust") life.model.chosen.set(keyset, sharing.threshold);
       const after = (await home.status()).keys.find((one) => one.keyset === keyset);
       assert.equal((method === "entrust" ? after?.guardians : after)?.threshold, sharing.threshold);
@@ -150,9 +180,10 @@ export function resharing(life: Life, on: string, key: KeyStatus, pace = 1): Cal
 }
 
 /** A threshold drops as far as the removal forces it, and no further. */
-function remove(isSelf: boolean): Plan {
+function remove(among: "members" | "guardians" | "callers"): Plan {
   return (life, { status }) => {
-    const leaving = life.pick(isSelf ? life.callers : life.members);
+    if (life[among].length === 0) return undefined;
+    const [leaving, isSelf] = [life.pick(life[among]), among === "callers"];
     const staying = life.devices.filter((id) => id !== leaving);
     const held = status.keys.filter(({ members, usable }) => usable && members.includes(leaving));
     const able = life.callers.filter(
@@ -241,6 +272,12 @@ export const changes = {
   reshare: { weight: 2, plan: changeKey("reshare") },
   replaceKey: { weight: 1, plan: changeKey("replaceKey") },
   entrust: { weight: 2, plan: changeKey("entrust") },
-  remove: { weight: 2, plan: remove(false) },
-  removeSelf: { weight: 1, plan: remove(true) },
+  remove: { weight: 2, plan: remove("members") },
+  removeSelf: { weight: 1, plan: remove("callers") },
+} satisfies Record<string, Operation>;
+
+/** They change who can open the data. */
+export const escrowChanges = {
+  entrustData: { weight: 4, plan: entrustData },
+  removeGuardian: { weight: 4, plan: remove("guardians") },
 } satisfies Record<string, Operation>;

@@ -9,6 +9,7 @@ import type { Call } from "./calls.ts";
 import { MOST_DEVICES, replacing } from "./changes.ts";
 import { outlastFaults } from "./faults.ts";
 import type { Life, Operation, Plan, View } from "./life.ts";
+import { encryptMark } from "./observer/marks.ts";
 import { allOf, holdersOf, votes } from "./prediction.ts";
 import { cancelRecovery, checkNumbers, prospectOf, recover } from "./recovery.ts";
 import type { Prospect } from "./recovery.ts";
@@ -50,7 +51,7 @@ function strandedBy(keys: readonly KeyStatus[], gone: readonly string[]): readon
   );
 }
 
-function reporting(life: Life, on: string, id: string, abandonKeys: boolean): Call<void> {
+export function reporting(life: Life, on: string, id: string, abandonKeys: boolean): Call<void> {
   const others = life.devices.filter((device) => device !== id);
   const request: Call<void> = {
     on,
@@ -165,12 +166,13 @@ function loseAll({ isInTurns = false, wipeRate = 0.25 } = {}): Plan {
   };
 }
 
-/** Keys are replaced while the guardians are away. What was recoverable before must return, whoever visits meanwhile. */
+/** Keys are replaced while the guardians are away. The account and all its data must return, whoever visits meanwhile. */
 const replaceAndLoseAll: Plan = (life, view) => {
   const gone = life.devices;
   const before = prospectAfter(life, view, gone);
   if (before?.isPromised !== true || life.faults.size > 0 || life.model.isChanging)
     return undefined;
+  if (before.keys.length === 0) return undefined;
   const on = life.pick(life.callers);
   const replaced = (life.varies(0.4) ? [1, 2] : [1]).map(() => life.pick(before.keys).keyset);
   return async () => {
@@ -179,8 +181,11 @@ const replaceAndLoseAll: Plan = (life, view) => {
       life.guardians.filter((id) => life.open.includes(id)),
     );
     let { isContested } = before;
+    const secrets = [...before.secrets];
     for (const keyset of replaced) {
       await insist(life, replacing(life, on, keyset));
+      await life.world.run(encryptMark(life, life.home(on)));
+      secrets.push(...life.model.ciphertexts.slice(-1));
       await life.world.pass(life.varies(0.3) ? 32 * DAY : 60);
       for (; life.varies(0.5); isContested = true) {
         const visitor = [life.pick(life.guardians)];
@@ -193,7 +198,10 @@ const replaceAndLoseAll: Plan = (life, view) => {
     if (isContested) await summon(life, life.guardians);
     const sponsor = await sponsorFor(life, before);
     const guardians = [...new Set([sponsor, ...before.guardians])];
-    await recover(life, { prospect: { ...before, guardians, isContested, replaced }, gone });
+    await recover(life, {
+      prospect: { ...before, guardians, secrets, isContested, replaced },
+      gone,
+    });
   };
 };
 

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { contact, createAccount } from "../../../../hosts/device/index.ts";
 import type { Home, KeyStatus } from "../../../../hosts/device/index.ts";
-import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { checkout } from "../../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { verifyStatement } from "../../../../protocols/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { call } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import type { Life, Operation } from "./life.ts";
+import { encryptMark, orderMarks } from "./observer/marks.ts";
 import { allOf, holdersOf, shares, votes } from "./prediction.ts";
 
 const until = new Date(4e12);
@@ -40,13 +40,9 @@ export function usingKey(life: Life, on: string, key: KeyStatus): Call<void> {
   return { on, what, run, needs: [shares(key)], ifRefused: ["Aborted"] };
 }
 
-export function encrypting({ model, chance }: Life, on: string): Call<void> {
-  const plaintext = Uint8Array.of(chance.below(256), chance.below(256));
-  const run = async (home: Home): Promise<void> => {
-    const ciphertext = await home.encrypt(plaintext);
-    model.ciphertexts.push({ plaintext, ciphertext, readers: new Set([on]) });
-  };
-  return { on, what: "encrypt", run };
+export function encrypting(life: Life, on: string): Call<void> {
+  const suffix = [life.chance.below(256), life.chance.below(256)];
+  return { on, what: "encrypt", run: (home) => encryptMark(life, home, { suffix }) };
 }
 
 export function counting(
@@ -187,16 +183,14 @@ async function link(life: Life, on: string, keys: readonly KeyStatus[]): Promise
   });
 }
 
-function session(life: Life, pinger: string): Promise<unknown> {
-  const participants = { pinger, ponger: life.pick(life.members) };
-  const pace = drawPace(life);
+function session(life: Life, on: string): Promise<unknown> {
+  const [shop, pace] = [life.pick(life.members), drawPace(life)];
   return call(life, {
-    on: pinger,
-    what: `session with ${participants.ponger} ${JSON.stringify(pace)}`,
-    needs: [allOf([participants.ponger])],
+    on,
+    what: `session with ${shop} ${JSON.stringify(pace)}`,
+    needs: [allOf([shop])],
     isShown: () => false,
-    run: async (home, options) =>
-      home.start(pingPong, { participants, params: { rounds: 1 }, ...options, ...pace }).result,
+    run: (home, options) => orderMarks(life, home, shop, { ...options, ...pace }),
   });
 }
 

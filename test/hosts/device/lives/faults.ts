@@ -36,6 +36,7 @@ const starts: Readonly<Record<SuddenFault, Start>> = {
   refuses: (life, id) =>
     answerWith(life, id, async () => {
       life.model.hasRefused = true;
+      if (life.world.device(id).questions.at(-1)?.kind === "recovery") life.model.refusers.add(id);
       return false;
     }),
   "answers late": (life, id) => {

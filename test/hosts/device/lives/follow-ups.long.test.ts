@@ -5,6 +5,8 @@ import type { FollowUp } from "../../../../hosts/device/account/follow-up.ts";
 
 import { RecoverySet } from "../../../../hosts/device/account/recovery-set/recovery-set.ts";
 import { RecoveryOutcomes } from "../../../../hosts/device/account/recovery/outcome.ts";
+import { Escrow } from "../../../../hosts/device/account/secrets/escrow.ts";
+import * as releasedPieces from "../../../../hosts/device/account/secrets/released-pieces.ts";
 import { loadWorld } from "../../../compat/tools/stored-world.ts";
 import { World } from "../world/world.ts";
 import { scriptedLife } from "./run.ts";
@@ -54,7 +56,11 @@ function switchOff(kind: string): void {
     followUp: FollowUp,
     owner,
   ) {
+    // Without a guardian's recipient key, every life with an escrow would fail for that reason alone.
+    const due: FollowUp["due"] = async () =>
+      (await followUp.due()).filter(({ subject }) => subject === "recipient key");
     if (followUp.kind !== kind) add.call(this, followUp, owner);
+    else if (kind === "record") add.call(this, { ...followUp, due, pending: () => [] }, owner);
   });
 }
 
@@ -108,6 +114,8 @@ it("fails a life in which a guardian deals without having endorsed", async () =>
   const script = ["addGuardian", ...entrusted, "recoverInTurns"] as const;
   // The follow-up would make up for it, unless the guardian is closed in between.
   switchOff("record");
+  // So would a wait for its pieces, which it releases only after endorsing. This life has no data.
+  vi.spyOn(releasedPieces, "dueDataKeys").mockReturnValue([]);
   await scriptedLife(1, script);
   vi.spyOn(RecoveryOutcomes.prototype, "endorse").mockResolvedValue();
   await expect(scriptedLife(1, script)).rejects.toThrow(/^.*a receipt does not prove/);
@@ -119,5 +127,6 @@ it("fails a life with acknowledgements switched off", async () => {
   const script = ["addDevice", ...entrusted, ...rotation, ...withoutRelay] as const;
   await scriptedLife(1, script);
   vi.spyOn(RecoverySet.prototype, "hasAcknowledged").mockReturnValue(true);
+  vi.spyOn(Escrow.prototype, "isComplete").mockReturnValue(true);
   await expect(scriptedLife(1, script)).rejects.toThrow(/^life 1: /);
 });

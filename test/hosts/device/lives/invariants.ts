@@ -45,6 +45,7 @@ export async function check(life: Life): Promise<void> {
     if (life.faults.size === 0 && status.pending.every(({ kind }) => kind !== "key-change"))
       model.isChanging = false;
     checkKeys(life, status);
+    life.observer.checkExposed(id, life.constitution, status);
     if (!isTogether) continue;
     model.isRelayWiped = false;
     await checkShares(life, status);
@@ -211,9 +212,12 @@ async function checkShares(life: Life, status: HomeStatus): Promise<void> {
     }
   }
   const entrusted = status.keys.filter(({ guardians }) => guardians !== undefined);
+  const { guardians: named } = life.constitution;
+  const hasGuardians =
+    named === undefined ? entrusted.length > 0 : named.members.length >= named.threshold;
   assert.equal(
     status.recoverable,
-    entrusted.length > 0 && entrusted.every(({ recoverable }) => recoverable),
+    hasGuardians && entrusted.every(({ recoverable }) => recoverable),
     "the account and its keys differ in being recoverable",
   );
 }

@@ -3,8 +3,6 @@ import assert from "node:assert/strict";
 import { Home } from "../../../../hosts/device/index.ts";
 import type { HomeStatus, OpenHomeOptions } from "../../../../hosts/device/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
-import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
-import { checkout } from "../../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { isRecoveryKit } from "../../../../runtime/index.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";
@@ -12,6 +10,8 @@ import type { Backup } from "../world/disk.ts";
 import { DAY, HOUR, World } from "../world/world.ts";
 import { App } from "./documents/app.ts";
 import { Model } from "./model.ts";
+import { handleOrders } from "./observer/marks.ts";
+import { Observer } from "./observer/observer.ts";
 
 /** What the open members' `status()` said just before an operation. */
 export interface View {
@@ -75,6 +75,7 @@ export class Life {
   readonly world: World;
   readonly chance: Chance;
   readonly model = new Model();
+  readonly observer: Observer;
   readonly log: string[] = [];
   /** The machines that the owner and the guardians still have. */
   readonly machines = new Map<string, Machine>();
@@ -106,6 +107,7 @@ export class Life {
     [this.#isScripted, this.hasDocuments] = [isScripted, hasDocuments];
     this.chance = new Chance(seed, "life");
     this.world = new World(seed, { cooldown: (this.varies(0.5) ? this.pick([1, 3, 7]) : 2) * DAY });
+    this.observer = new Observer(this.world);
     this.#start = this.world.clock.now;
   }
 
@@ -301,9 +303,9 @@ export class Life {
       this.retention === undefined ? undefined : (`${BigInt(this.retention)}s` as const);
     const given = { ...device.options(), ...present({ passphrase, retention }), ...options };
     const home = await Home.open(given);
-    home.handle(pingPong, () => ({ onRun: () => undefined }), { with: ["device", "guardian"] });
-    home.handle(checkout, () => ({ inputs: { cents: 450 } }), { with: ["contact"] });
+    handleOrders(home);
     device.home = home;
+    this.observer.watch(home);
     this.onOpen(home, machine);
     const isGuardian = home.account.agent.ledger.state.member(id)?.kind === "guardian";
     if (!this.hasDocuments || isGuardian) return home;

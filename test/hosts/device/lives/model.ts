@@ -43,6 +43,8 @@ export class Model {
   isChanging = false;
   /** Once a user has refused something, guardians may lag behind: the account does not ask twice. */
   hasRefused = false;
+  /** The devices whose user has refused a recovery, and so goes on with the devices that it has removed. */
+  readonly refusers = new Set<string>();
   /** The number of manual overrides. A receipt cannot prove one. */
   overrides = 0;
   /** Nor the two constitutions of a recovery with shares of a replaced key, which a thief may have. */

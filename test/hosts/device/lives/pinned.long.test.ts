@@ -6,7 +6,7 @@ it(
   "shows no wrong standing on a guardian that follows two recoveries at once",
   { timeout: 600_000 },
   async () => {
-    expect(await randomLife(77_009, 12)).toContainEqual(
+    expect(await randomLife(77_009, 12, { variant: "plain" })).toContainEqual(
       expect.stringMatching(/everybody comes online/),
     );
   },

@@ -23,7 +23,7 @@ export interface Prospect {
   /** Whether the status said recoverable. If not, the guardians are behind, and the relay has what they lack. */
   readonly isPromised: boolean;
   readonly keys: readonly KeyStatus[];
-  /** A threshold for each key. The first is the sponsor. */
+  /** A threshold for each key, and for the escrow. The first is the sponsor. */
   readonly guardians: readonly string[];
   readonly secrets: readonly { readonly readers: Set<string> }[];
   /** A change that a fault or an absence has interrupted was under way, which may end the first attempt. */
@@ -39,14 +39,15 @@ export function prospectOf(life: Life, witness: string, status: HomeStatus): Pro
   const lag = (id: string): number =>
     Number(status.guardians.find((one) => one.id === id)?.behindSince !== undefined);
   const order = life.shuffled(life.guardians).toSorted((a, b) => lag(a) - lag(b));
-  const teams = keys.map(({ guardians }) =>
-    order.filter((id) => guardians?.members.includes(id) === true).slice(0, guardians?.threshold),
+  const sharings = [...keys.map(({ guardians }) => guardians), status.escrow];
+  const teams = sharings.map((sharing) =>
+    order.filter((id) => sharing?.members.includes(id) === true).slice(0, sharing?.threshold),
   );
   const guardians = [...new Set(teams.flat())];
   const isOnRelay =
     status.pending.some(({ kind }) => kind === "recovery-set") &&
     status.pending.every(({ kind }) => kind !== "guardians" && kind !== "rewrap") &&
-    keys.every((key, at) => teams[at]?.length === key.guardians?.threshold) &&
+    sharings.every((sharing, at) => teams[at]?.length === sharing?.threshold) &&
     guardians.every((id) => life.machines.get(id)?.overrides === model.overrides) &&
     !life.hasFault(witness) &&
     !model.isRelayWiped;
@@ -232,7 +233,7 @@ async function replaceLostKeys(life: Life, id: string, prospect: Prospect): Prom
   const lost = keys.filter(
     ({ keyset, usable }) => !usable && prospect.replaced?.includes(keyset) === true,
   );
-  if (lost.length > 0) life.model.recoveriesByReplacedKey += 1;
+  if (lost.length > 0 && hasUsedReplacedKey(life, id)) life.model.recoveriesByReplacedKey += 1;
   for (const { keyset } of lost) {
     assert(
       !recoverable &&
@@ -255,8 +256,10 @@ export const cancelRecovery: Operation = {
   isUndisturbed: true,
   closesOwnSubject: true,
   plan: (life, { status }) => {
+    const named = status.recoverable ? (life.constitution.guardians?.members ?? []) : [];
     const sponsors = status.keys
       .flatMap(({ guardians, recoverable }) => (recoverable ? (guardians?.members ?? []) : []))
+      .concat(named)
       .filter((id) => life.healthy.includes(id) && life.isCurrent(id));
     if (sponsors.length === 0 || life.model.isChanging) return undefined;
     return async () => {
@@ -264,6 +267,7 @@ export const cancelRecovery: Operation = {
       const [home, id] = [life.home(life.pick(sponsors)), life.newName("stray")];
       life.note(`${home.id}: recover on ${id}, and cancelRecovery`);
       const { recovered } = await world.recover(home.id, id);
+      life.observer.watchStranger(world.home(id));
       const sleepers = life.healthy.filter((one) => one !== home.id && life.varies(0.4));
       await world.pass(life.pick([0, 5]));
       await leave(life, sleepers);

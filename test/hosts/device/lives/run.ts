@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { createAccount } from "../../../../hosts/device/index.ts";
 import type { HomeStatus } from "../../../../hosts/device/index.ts";
+import { Chance } from "../../../../runtime/simulator/world/chance.ts";
 import { absences, returnWhenDue, reunite, summon } from "./absences.ts";
 import { insist } from "./calls.ts";
-import { changes, inviting } from "./changes.ts";
+import { changes, escrowChanges, inviting } from "./changes.ts";
 import { disasters } from "./disasters.ts";
 import { editMeanwhile } from "./documents/editing.ts";
 import { compareDocuments, documentOperations } from "./documents/operations.ts";
@@ -17,6 +18,7 @@ import { statusByGuardians } from "./kits/by-guardians.ts";
 import { kitOperations, kitRecoveries } from "./kits/operations.ts";
 import { Life } from "./life.ts";
 import type { Operation, View } from "./life.ts";
+import { amidLosses } from "./observer/operations.ts";
 import { restores } from "./restores.ts";
 import { settings } from "./settings.ts";
 import { watchStanding } from "./standings.ts";
@@ -24,7 +26,38 @@ import { watchStanding } from "./standings.ts";
 const ofAccount = { ...everyday, ...settings, ...changes, ...absences, ...disasters, ...restores };
 const operations = { ...ofAccount, ...documentOperations, ...withAccount };
 const withKits = { ...operations, ...kitOperations };
-export type OperationName = keyof typeof withKits;
+const onSecrets = {
+  ...escrowChanges,
+  ...amidLosses,
+  oftenSession: { ...everyday.session, weight: 5 },
+};
+const byName = { ...withKits, ...onSecrets };
+export type OperationName = keyof typeof byName;
+
+/**
+ * What the owner entrusts to the guardians at first. A `plain` life entrusts keys, and draws nothing of `onSecrets`.
+ * Pinned seeds need that to replay.
+ */
+type Variant = "plain" | "keys" | "keys and data" | "data, and never a key";
+
+function variantOf(seed: number): Variant {
+  const variants = ["plain", "keys", "keys", "keys and data", "data, and never a key"] as const;
+  return variants[new Chance(seed, "variant").below(variants.length)] ?? "plain";
+}
+
+function choicesIn(
+  variant: Variant,
+  table: Readonly<Record<string, Operation>>,
+): readonly Operation[] {
+  return weighted({ ...table, ...(variant !== "plain" && onSecrets) }).filter((one) =>
+    allows(variant, one),
+  );
+}
+
+function allows(variant: Variant, operation: Operation): boolean {
+  if (operation === onSecrets.entrustData) return variant.includes("data");
+  return operation !== operations.makeKey || variant !== "data, and never a key";
+}
 
 function weighted(table: Readonly<Record<string, Operation>>): readonly Operation[] {
   return Object.values(table).flatMap((operation) =>
@@ -36,34 +69,39 @@ function weighted(table: Readonly<Record<string, Operation>>): readonly Operatio
 export function randomLife(
   seed: number,
   length: number,
-  { hasDocuments = true } = {},
+  { hasDocuments = true, variant = variantOf(seed) } = {},
 ): Promise<readonly string[]> {
-  const choices = weighted(hasDocuments ? operations : ofAccount);
+  const choices = choicesIn(variant, hasDocuments ? operations : ofAccount);
   return live(new Life(seed, { hasDocuments }), async (life) => {
+    const setUp = async (...names: readonly OperationName[]): Promise<void> => {
+      for (const name of names)
+        if (allows(variant, byName[name])) await perform(life, byName[name]);
+    };
+    life.note(`variant: ${variant}`);
     for (let more = life.pick([0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2, 3, 3, 4, 5]); more > 0; more -= 1)
       await perform(life, operations.addDevice);
     for (let more = life.pick([0, 1, 1, 2, 2, 3]); more > 0; more -= 1)
       await perform(life, operations.addGuardian);
-    for (const name of ["makeKey", "entrust", "backup"] as const)
-      await perform(life, operations[name]);
+    await setUp("makeKey", "entrust", "entrustData", "backup");
     // Most guardians open the application when they are asked to, and then not for months.
     if (life.chance.happens(0.5)) await perform(life, operations.guardiansLeave);
-    for (const name of ["derive", "encrypt", "count"] as const)
-      await perform(life, operations[name]);
-    for (const name of hasDocuments ? (["createDocument", "backUpRelay"] as const) : [])
-      await perform(life, operations[name]);
-    if (life.chance.happens(0.15))
-      for (const name of ["makeKey", "makeKey", "link"] as const)
-        await perform(life, operations[name]);
+    await setUp("derive", "encrypt", "count");
+    if (hasDocuments) await setUp("createDocument", "backUpRelay");
+    if (life.chance.happens(0.15)) await setUp("makeKey", "makeKey", "link");
     await performDrawn(life, choices, length);
     if (life.chance.happens(0.7)) await perform(life, operations.recoverByVisits);
-    await meetAgain(life);
+    await meetAgain(life, variant);
   });
 }
 
 /** Like `randomLife`, with a kit that is usually used at the end. Some accounts never have a guardian, or a key. */
-export function randomLifeWithKits(seed: number, length: number): Promise<readonly string[]> {
+export function randomLifeWithKits(
+  seed: number,
+  length: number,
+  { variant = variantOf(seed) } = {},
+): Promise<readonly string[]> {
   return live(new Life(seed, { hasDocuments: true }), async (life) => {
+    life.note(`variant: ${variant}`);
     const omitted = life.pick<readonly Operation[]>([
       [],
       [],
@@ -78,16 +116,16 @@ export function randomLifeWithKits(seed: number, length: number): Promise<readon
       ...repeated("makeKey", [1, 1, 1, 2, 3]),
       ...(["entrust", "link", "derive", "encrypt", "count", "createDocument"] as const),
     ];
+    if (variant.includes("data")) setUp.splice(setUp.indexOf("entrust"), 0, "entrustData");
     setUp.splice(life.chance.below(setUp.length + 1), 0, "makeKit");
     for (const name of [...setUp, "backup", "backUpRelay"] as const)
-      if (!omitted.includes(withKits[name]))
-        await perform(life, withKits[name], name === "makeKit" ? 0.5 : 0);
+      if (!omitted.includes(byName[name]) && allows(variant, byName[name]))
+        await perform(life, byName[name], name === "makeKit" ? 0.5 : 0);
     if (life.chance.happens(0.4)) await perform(life, operations.guardiansLeave);
-    const choices = weighted(withKits).filter((one) => !omitted.includes(one));
+    const choices = choicesIn(variant, withKits).filter((one) => !omitted.includes(one));
     await performDrawn(life, choices, length);
-    for (const name of repeated("useKit", [0, 1, 1, 1, 2]))
-      await perform(life, withKits[name], 0.3);
-    await meetAgain(life);
+    for (const name of repeated("useKit", [0, 1, 1, 1, 2])) await perform(life, byName[name], 0.3);
+    await meetAgain(life, variant);
   });
 }
 
@@ -103,11 +141,13 @@ async function performDrawn(
 }
 
 /** Everybody comes by and agrees. A removed device then reads nothing that the others write. */
-async function meetAgain(life: Life): Promise<void> {
+async function meetAgain(life: Life, variant: Variant): Promise<void> {
   await reunite(life);
   await prepare(life);
   for (const id of life.hasDocuments ? life.devices : []) life.app(id);
   await check(life);
+  if (variant !== "plain")
+    for (const name of ["encrypt", "session"] as const) await perform(life, operations[name]);
   if (!life.hasDocuments) return;
   await perform(life, operations.useRemovedDevice);
   await compareDocuments(life);
@@ -125,6 +165,7 @@ function stepsFor(life: Life, operation: Operation): number {
     ...Object.values<Operation>(kitRecoveries),
     ...recoveries,
     restores.restore,
+    ...Object.values<Operation>(amidLosses),
   ].includes(operation);
   return (isHeavy ? 3 : 1) * (life.members.length > 5 ? 2 : 1);
 }
@@ -137,7 +178,7 @@ export function scriptedLife(
   const hasDocuments = script.some((name) => name in documentOperations || name in withAccount);
   return live(new Life(seed, { isScripted: true, hasDocuments }), async (life) => {
     for (const name of script)
-      if (!(await perform(life, withKits[name]))) throw new Error(`${name} is not possible`);
+      if (!(await perform(life, byName[name]))) throw new Error(`${name} is not possible`);
     if (hasDocuments) await compareDocuments(life);
   });
 }
@@ -189,6 +230,7 @@ async function live(life: Life, body: (life: Life) => Promise<void>): Promise<re
     await world.run(life.start(id));
     life.remember();
     await body(life);
+    await life.observer.judge();
     return log;
   } catch (cause) {
     throw new Error([`life ${world.seed}: ${String(cause)}`, ...log, ...world.errors].join("\n"), {

@@ -14,6 +14,25 @@ it.each([
   expect(await scriptedLife(seed, script)).toContainEqual(expect.stringMatching(/restore/));
 });
 
+const withoutKey = ["addGuardian", "addGuardian", "entrustData", "encrypt"] as const;
+
+it.each([
+  [
+    [
+      ...withoutKey,
+      "createDocument",
+      "cancelRecovery",
+      "recoverInTurns",
+      "encrypt",
+      "recoverWithoutRelay",
+    ],
+  ],
+  [["addDevice", ...withoutKey, "guardiansLeave", "recoverByVisits"]],
+  [[...withoutKey, "makeKey", "entrust", "recoverAfterReplacing"]],
+] as const)("recovers on the authority of named guardians in %j", async (script) => {
+  expect(await scriptedLife(1, script)).toContainEqual(expect.stringMatching(/: recover /));
+});
+
 it("fails a life in which the verdict on a recovery depends on who opened its resharing", async () => {
   const script = ["addDevice", "addGuardian", "makeKey", "entrust", "recoverByVisits"] as const;
   // As in a session that version 0.3 stored, only the new device writes the opening record.

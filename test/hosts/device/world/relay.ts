@@ -75,6 +75,8 @@ export class MemoryRelay {
   onRead = (): number => 0;
   /** Called after a message has been stored. */
   onAppend = (): void => undefined;
+  /** Called with each message as it is stored. */
+  onStore = (_channel: string, _message: Uint8Array): void => undefined;
   /** Version 0.3 has no headroom, and erases no range. */
   version: "current" | "0.3" = "current";
   /** The bytes that each host stores before it refuses messages, except permanent ones. */
@@ -311,6 +313,7 @@ export class MemoryRelay {
     if (log.some((entry) => Buffer.compare(entry.message, message) === 0)) return;
     log.push({ cursor: String((this.#count += 1)), message, lifetime, storedAt: this.#now() });
     this.#wakeReaders(key);
+    this.onStore(key.slice(key.indexOf(" ") + 1), message);
     this.onAppend();
   }
 

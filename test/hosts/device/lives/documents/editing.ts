@@ -26,6 +26,8 @@ export function record(
   const isForbidden = !life.machines.has(id);
   const made = { ...what, hiddenFrom, isForbidden, holders: new Set<string>(), isAtRelay: false };
   model.edits.push(made);
+  if (!isForbidden && what.hash !== undefined)
+    life.observer.addEdit(life.observer.knowledgeOf(life.app(id).home), what.field, what.hash);
   return made;
 }
 

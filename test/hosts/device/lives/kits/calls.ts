@@ -32,6 +32,7 @@ function making(life: Life, on: string, cooldown: number): Call<void> {
       const isShown = life.world.device(on).home === home;
       life.note(`  ${kit.id} is ${isShown ? "printed" : "returned by a process that has ended"}`);
       if (isShown) kits.unfinished -= 1;
+      life.observer.addKit(kit.id, kit.words);
       kits.papers.set(kit.id, { ...kit, cooldown, host: hostOf(life, on), isBehind: false });
     },
   };

@@ -20,7 +20,7 @@ it.each([
   ["refuses a revoked kit after a device that guardians have replaced has opened", 11063],
   ["lets a backup from before a kit's recovery catch up after the mailbox has expired", 1_270_060],
 ])("%s", { timeout: 600_000 }, async (_, seed) => {
-  expect(await randomLifeWithKits(seed, 12)).toContainEqual(
+  expect(await randomLifeWithKits(seed, 12, { variant: "plain" })).toContainEqual(
     expect.stringMatching(/everybody comes online/),
   );
 });
