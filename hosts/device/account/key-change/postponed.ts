@@ -52,7 +52,7 @@ export function endPostponement(context: KeyContext, keyset: string): void {
   if (postponedFor(context, groupKey).length > 0) notes.write(context, { groupKey, guardians: [] });
 }
 
-function postponedFor({ ledger }: KeyContext, groupKey: Uint8Array): readonly string[] {
+export function postponedFor({ ledger }: KeyContext, groupKey: Uint8Array): readonly string[] {
   const devices = idsOf(currentAndFormerDevices(ledger));
   const lists = notes
     .read(ledger)

@@ -20,6 +20,7 @@ import { authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, isReachable, isSameSharing } from "../sharing.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import { postponedFor } from "../key-change/postponed.ts";
 
 /** The first release that splits data keys. */
 export const SPLITS_DATA_KEYS = 6;
@@ -71,9 +72,11 @@ export function comingSharings(context: KeyContext, dealer?: string): readonly S
     if (!voterIds(context).includes(dealing.leader)) return [];
     if (!members.every((id) => guardiansOf(ledger).includes(id))) return [];
     const dealers = authorsOf(ledger, dealing, "dealer", "DistributeSubShare");
-    const keyset = packages.find(dealing.params.packageHash)?.keyset;
-    if (keyset === undefined || (dealer !== undefined && !dealers.includes(dealer))) return [];
-    const sharing = { members: members.toSorted(), threshold: dealing.params.nextThreshold };
+    const source = packages.find(dealing.params.packageHash);
+    if (source === undefined || (dealer !== undefined && !dealers.includes(dealer))) return [];
+    const { keyset, groupKey } = source;
+    const threshold = dealing.params.nextThreshold;
+    const sharing = withPostponed(context, groupKey, { members, threshold });
     const after = strongest(context, new Map([...vouchedSharings(context), [keyset, sharing]]));
     return isSameSharing(after, sharing) ? sharing : [];
   });
@@ -171,11 +174,23 @@ function strongest(
 
 function vouchedSharings(context: KeyContext): ReadonlyMap<string, Sharing> {
   return new Map(
-    [...latestVouchers(context)].map(([keyset, { certificate }]) => [
-      keyset,
-      sharingIn(certificate),
-    ]),
+    [...latestVouchers(context)].map(([keyset, { certificate }]) => {
+      const [groupKey = new Uint8Array()] = certificate.commitments;
+      return [keyset, withPostponed(context, groupKey, sharingIn(certificate))];
+    }),
   );
+}
+
+/** A guardian that was offline when the key was dealt needs no visit to get its pieces. */
+function withPostponed(
+  context: KeyContext,
+  groupKey: Uint8Array,
+  { members, threshold }: Sharing,
+): Sharing {
+  return {
+    members: [...new Set([...members, ...postponedFor(context, groupKey)])].toSorted(),
+    threshold,
+  };
 }
 
 function sharingIn({ members, commitments }: PackageCertificate): Sharing {

@@ -104,7 +104,7 @@ it("holds neither the device that is reported, nor any during a planned removal"
 it("waits after a removeDevice that has come to nothing, and lets a signature be cancelled", async () => {
   const w = await Scene.create(["laptop", "phone", "tablet", "desk"]);
   const laptop = w.home("laptop");
-  await w.run(laptop.makeKey("sig", of(1, "laptop")));
+  await w.run(laptop.makeKey("sig", of(2, "laptop", "tablet")));
   await w.close("phone", "desk");
   await expect(w.run(laptop.removeDevice("phone"))).rejects.toMatchObject({ code: "Timeout" });
   void laptop.lost("phone").catch(() => undefined);
