@@ -4,9 +4,10 @@
  * guardians, and generates a new one once the wrong parties could open the current one.
  */
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
-import { anySignal } from "../../../../runtime/time/signals.ts";
+import { EVENT_HASH } from "../../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../../runtime/index.ts";
 import { voterIds } from "../calls.ts";
-import { onlineMembers } from "../context.ts";
+import { onClose, onlineMembers } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../follow-up.ts";
 import { DataKeys } from "../secrets/data-keys.ts";
@@ -66,6 +67,10 @@ export class Rewrap {
   #round = 1;
   /** True if the last pass has left the escrow alone, because the relay had not been read. */
   #awaitsRelay = false;
+  /** Counts the events that can make a step due. */
+  #changes = 0;
+  /** The state in which no step was due. Each encryption and each session's start and end asks again. */
+  #idleIn = "";
 
   /** @param untilNoLoss waits while this device knows of a lost member */
   constructor(
@@ -83,7 +88,7 @@ export class Rewrap {
 
   start(): void {
     const context = this.#context;
-    const { reconciler, ledger, signal } = context;
+    const { reconciler, ledger, signal, packages, recoveries } = context;
     reconciler.add({ kind: "rewrap", on: ON_VOTERS, due: () => this.#due() });
     reconciler.add({ kind: "upgrade", on: ON_MEMBERS, due: () => dueUpgrades(context) });
     reconciler.add({ kind: "restore", on: ON_MEMBERS, due: () => dueDataKeys(context) });
@@ -94,8 +99,14 @@ export class Rewrap {
       due: () => [],
       pending: () => this.escrow.awaitedAcknowledgements(),
     });
-    const stop = ledger.subscribe(() => reconciler.wake(), { session: SECRETS_SESSION });
-    anySignal([signal]).addEventListener("abort", stop, { once: true });
+    const count = ({ session }: SignedEvent): void => {
+      const isOfKeys =
+        (packages.resharings.get(session) ?? recoveries.sessions.get(session)) !== undefined;
+      if (isOfKeys || !EVENT_HASH.test(session)) this.#changes += 1;
+      if (session === SECRETS_SESSION) reconciler.wake();
+    };
+    onClose(signal, ledger.subscribe(count));
+    onClose(signal, ledger.onRetract(count));
   }
 
   /**
@@ -251,14 +262,21 @@ export class Rewrap {
       await step();
   }
 
-  /**
-   * Returns the next piece of work, or `undefined` if none is left. A voucher precedes the wraps,
-   * which name it.
-   */
+  /** Returns the next piece of work, or `undefined` if none is left. */
   async #nextStep(): Promise<Step | undefined> {
+    const { signal, standing, ledger, home } = this.#context;
+    const keys = await this.keys.all();
+    if (signal.aborted || standing().membership !== "voter") return undefined;
+    const { hash } = ledger.state.constitution;
+    const state = [hash, this.#changes, keys.length, home.hasReadRelay()].join();
+    const step = state === this.#idleIn ? undefined : await this.#findStep();
+    if (step === undefined) this.#idleIn = state;
+    return step;
+  }
+
+  /** A voucher precedes the wraps, which name it. */
+  async #findStep(): Promise<Step | undefined> {
     const context = this.#context;
-    await this.keys.all();
-    if (context.signal.aborted || context.standing().membership !== "voter") return undefined;
     if (!retiresReplacedKeys(context, context.device.id))
       return () => writeRecord(context, "RetiresReplacedKeys", {});
     if (!recipientKeys(context).has(context.device.id)) return () => publishRecipientKey(context);
