@@ -119,6 +119,18 @@ export class RecoverySet {
     return members.filter((id) => this.hasAcknowledged(id)).length >= threshold;
   }
 
+  /** Returns the guardians that have yet to acknowledge the set, of each sharing that lacks a threshold. */
+  awaitedGuardians(): readonly string[] {
+    const { keys, guardians: named } = this.#context.ledger.state.constitution;
+    const awaited = keys
+      .flatMap(({ keyset }) => this.#packages.recoverable(keyset) ?? [])
+      .filter((shared) => !this.isAcknowledgedFor(shared))
+      .flatMap((shared) => this.#packages.holdersOf(shared))
+      .concat(this.isAcknowledgedByNamed() ? [] : (named?.members ?? []))
+      .filter((id) => !this.hasAcknowledged(id));
+    return [...new Set(awaited)];
+  }
+
   /**
    * Returns the epoch of the oldest change that the guardian has not acknowledged, or `undefined`
    * if it is up to date.
@@ -275,7 +287,7 @@ export class RecoverySet {
    */
   #due(): readonly DueWork[] {
     const { ledger, device } = this.#context;
-    const { hash, keys, guardians: named } = ledger.state.constitution;
+    const { hash } = ledger.state.constitution;
     const work: DueWork[] = [];
     const uncopied = this.#recordsToCopy();
     const isGuardian = guardiansOf(ledger).includes(device.id);
@@ -288,14 +300,8 @@ export class RecoverySet {
       (isGuardian && !this.#acknowledgedConstitutions(device.id).includes(hash))
     )
       work.push({ subject, waitingFor: [], run: copy });
-    const waitingFor = keys
-      .flatMap(({ keyset }) => this.#packages.recoverable(keyset) ?? [])
-      .filter((shared) => !this.isAcknowledgedFor(shared))
-      .flatMap((shared) => this.#packages.holdersOf(shared))
-      .concat(this.isAcknowledgedByNamed() ? [] : (named?.members ?? []))
-      .filter((id) => !this.hasAcknowledged(id));
-    if (waitingFor.length > 0)
-      work.push({ subject: "acknowledgements", waitingFor: [...new Set(waitingFor)] });
+    const waitingFor = this.awaitedGuardians();
+    if (waitingFor.length > 0) work.push({ subject: "acknowledgements", waitingFor });
     return work;
   }
 }

@@ -95,11 +95,14 @@ export class Escrow {
       .every((id) => this.neededSince(id) === undefined);
   }
 
-  /** Returns the wait for the guardians without which some data key would not come back. */
+  /** Returns the wait for the guardians without which some data key would not come back, unless the recovery set lists them. */
   awaitedAcknowledgements(): readonly PendingWork[] {
     const members = escrowSharing(this.#context)?.members ?? [];
     if (members.length === 0 || this.isComplete()) return [];
-    const waitingFor = members.filter((id) => this.neededSince(id) !== undefined);
+    const listed = this.#context.recoverySet.awaitedGuardians();
+    const waitingFor = members.filter(
+      (id) => !listed.includes(id) && this.neededSince(id) !== undefined,
+    );
     return waitingFor.length === 0
       ? []
       : [{ kind: "recovery-set", subject: "pieces of the data keys", waitingFor }];
