@@ -129,6 +129,14 @@ export class Rewrap {
     return this.#currentKey();
   }
 
+  /** Returns the current key at once, unless it has yet to be shared or retired. It ignores a known loss. */
+  keyAtHand(): DataKey | undefined {
+    const ids = this.keys.currentIds();
+    const key = this.keys.loaded.find(({ id }) => ids.includes(id));
+    if (key === undefined || this.#context.standing().membership !== "voter") return undefined;
+    return (this.#nextEscrowStep() ?? this.#wraps.stepsToWrap()[0]) ? undefined : key;
+  }
+
   #currentKey(): Promise<DataKey> {
     return this.#serialized(async () => {
       if (this.#context.standing().membership === "removed") {
