@@ -103,10 +103,15 @@ export class SessionBook {
     return this.#cached?.state;
   }
 
-  /** Like `at`, with the reasons of an encrypted session in plaintext if they can be read. */
+  /** Like `at`, with the reasons and the cooldown of an encrypted session if they can be read. */
   decryptedAt(epoch: number, decrypt: Decrypt): SessionState | undefined {
     const stored = this.at(epoch);
-    if (stored?.blamed.some(holdsReasons) !== true) return stored;
+    if (stored === undefined) return undefined;
+    // Without its key, a `StartCooldown` event is malformed.
+    const mayHideMore = isOver(stored)
+      ? stored.blamed.some(holdsReasons)
+      : [...this.#records.values()].some(({ record }) => record.kind === "malformed");
+    if (!mayHideMore) return stored;
     const state = this.#findAt(epoch, decrypt) ?? stored;
     return Object.freeze({ ...state, blamed: state.blamed.filter((each) => !holdsReasons(each)) });
   }
@@ -123,7 +128,7 @@ export class SessionBook {
     const ended = outcome.status === "open" ? { by: [], blamed: [] } : outcome;
     return Object.freeze({
       id: this.#id,
-      status: this.#statusAt(epoch, outcome, expires),
+      status: this.#statusAt(epoch, outcome, expires, decrypt),
       protocol,
       participants,
       ...(expires === undefined ? {} : { expires }),
@@ -133,13 +138,20 @@ export class SessionBook {
     });
   }
 
-  #statusAt(epoch: number, { status }: SessionOutcome, expires: number | undefined): SessionStatus {
+  #statusAt(
+    epoch: number,
+    { status }: SessionOutcome,
+    expires: number | undefined,
+    decrypt: Decrypt,
+  ): SessionStatus {
     if (status === "completed") return "Completed";
     if (status === "aborted") return "Aborted";
     if (expires !== undefined && epoch >= expires) return "TimedOut";
-    const cooldowns = [...this.#records.values()].map(({ record }) =>
-      record.kind === "cooldown" ? record.until : 0,
-    );
+    const cooldowns = [...this.#records.values()]
+      .map(({ event, record }) =>
+        record.kind === "malformed" ? readRecord(decrypt(event)) : record,
+      )
+      .map((record) => (record.kind === "cooldown" ? record.until : 0));
     if (epoch < Math.max(0, ...cooldowns)) return "Cooldown";
     return this.#steps > 0 ? "Active" : "Pending";
   }

@@ -41,6 +41,12 @@ export function unwrapSecrets(
   });
 }
 
+/** Returns how many devices and kits had been removed before the data key that a record uses, if it uses one. */
+export function removalsBefore({ payload }: SignedEvent): number | undefined {
+  const count = isComputedPayload(payload) ? payload.hashes["removals"] : undefined;
+  return count === undefined ? undefined : Number(count);
+}
+
 /** Returns a record's copies of the secret, by member id or by the name of a wrapping key. */
 export function copiesIn({ payload }: SignedEvent): ReadonlyMap<string, Uint8Array> {
   const entries = Object.entries((isComputedPayload(payload) ? payload.sealed : undefined) ?? {});

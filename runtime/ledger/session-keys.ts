@@ -17,6 +17,13 @@ import { Notifier } from "../time/notifier.ts";
 /** Returns a step's events as they are stored. */
 type StoredEvents = (session: string, step: string) => readonly SignedEvent[];
 
+interface Entry {
+  /** Absent until it is known, and can be read. */
+  origin?: SessionOrigin | undefined;
+  /** Kept while the key is missing, since a guardian asks again at every read. */
+  stored?: { readonly origin: SessionOrigin; readonly caller: string | undefined } | undefined;
+}
+
 /** Older origins are decrypted again from the ledger. */
 const CACHED_ORIGINS = 2048;
 /** Bounds the search for the outermost caller, since any member can open a chain of calls. */
@@ -27,8 +34,8 @@ export class SessionKeys {
   readonly #wrappingKeys = new Map<string, Uint8Array>();
   /** The secrets that were sealed to this device, by the hash of their key record. */
   readonly #unsealed = new Map<string, Uint8Array>();
-  /** By session id. The origin is absent until it is known, and can be read. */
-  readonly #origins = boundedCache<{ origin?: SessionOrigin | undefined }>(CACHED_ORIGINS);
+  /** By session id. */
+  readonly #origins = boundedCache<Entry>(CACHED_ORIGINS);
   readonly #decrypted = new WeakMap<SignedEvent, SignedEvent>();
   readonly #changes = new Notifier();
   /** Calls back when a key has been added. A key record that arrives can make a session readable too. */
@@ -51,6 +58,11 @@ export class SessionKeys {
     this.#changes.notify();
   }
 
+  /** Call this once the session's secret is wrapped under a key that this device keeps. */
+  dropUnsealed(session: string): void {
+    for (const { hash } of this.#stored(session, KEY_STEP)) this.#unsealed.delete(hash);
+  }
+
   /** Remembers the key of a session that this device enters, whose opening record may be yet to come. */
   enter({ id, origin }: Pick<Session, "id" | "origin">): void {
     if (keyOf(origin) !== undefined) this.#origins.getOrMake(id, () => ({})).origin ??= origin;
@@ -66,7 +78,7 @@ export class SessionKeys {
   /** Returns the session's origin if it can be read: it is not encrypted, or has been decrypted. */
   originOf(session: string, depth: number = 0): SessionOrigin | undefined {
     const entry = this.#origins.getOrMake(session, () => ({}));
-    return (entry.origin ??= this.#findOrigin(session, depth));
+    return (entry.origin ??= this.#findOrigin(session, entry, depth));
   }
 
   /** Returns the event with its plaintext payload, always as the same object, or else unchanged. */
@@ -84,21 +96,24 @@ export class SessionKeys {
     return decrypted;
   };
 
-  #findOrigin(session: string, depth: number): SessionOrigin | undefined {
-    const { origin } =
-      this.#stored(session, openedStep)
-        .map(readRecord)
-        .find((record) => record.kind === "opened") ?? {};
-    if (origin === undefined || !isEncrypted(origin)) return origin;
-    for (const secret of this.#secretsFor(session, origin, depth)) {
+  #findOrigin(session: string, entry: Entry, depth: number): SessionOrigin | undefined {
+    if (entry.stored === undefined) {
+      const { origin } =
+        this.#stored(session, openedStep)
+          .map(readRecord)
+          .find((record) => record.kind === "opened") ?? {};
+      if (origin === undefined || !isEncrypted(origin)) return origin;
+      entry.stored = { origin, caller: callerOf(origin) };
+    }
+    const { origin, caller } = entry.stored;
+    for (const secret of this.#secretsFor(session, caller, depth)) {
       const decrypted = decryptOrigin(origin, { secret });
       if (decrypted !== undefined) return decrypted;
     }
     return undefined;
   }
 
-  #secretsFor(session: string, origin: SessionOrigin, depth: number): readonly Uint8Array[] {
-    const caller = callerOf(origin);
+  #secretsFor(session: string, caller: string | undefined, depth: number): readonly Uint8Array[] {
     if (caller === undefined)
       return this.#stored(session, KEY_STEP).flatMap((record) => {
         const unsealed = this.#unsealed.get(record.hash);

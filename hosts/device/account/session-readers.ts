@@ -3,12 +3,16 @@
  * to no other guardian. See `docs/internals/session-encryption.md`.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { isRecoveryKit } from "../../../runtime/account/kit.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import { KEY_STEP } from "../../../runtime/event/computed.ts";
-import { copiesIn, wrapSecret, wrappingKey } from "../../../runtime/event/key-record.ts";
+import {
+  copiesIn,
+  removalsBefore,
+  wrapSecret,
+  wrappingKey,
+} from "../../../runtime/event/key-record.ts";
 import { isEncrypted } from "../../../runtime/event/origin-keys.ts";
 import { openedStep } from "../../../runtime/event/record.ts";
-import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { Ledger, SignedEvent } from "../../../runtime/index.ts";
 import {
@@ -23,7 +27,7 @@ import { noteType } from "../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../runtime/schema.ts";
 import { awaitsKey } from "../../../runtime/session/host/encryption.ts";
 import type {
-  SecretCopies,
+  KeyRecord,
   SessionEncryption,
   Sharing,
 } from "../../../runtime/session/host/encryption.ts";
@@ -35,14 +39,17 @@ import type { AccountContext } from "./context.ts";
 import { ON_MEMBERS } from "./follow-up.ts";
 import type { DueWork } from "./follow-up.ts";
 import type { Rewrap } from "./operations/rewrap.ts";
-import { readRecords, secretNotes } from "./secret-records.ts";
+import { secretNotes } from "./secret-records.ts";
 import type { DataKey } from "./secrets/data-keys.ts";
 import { publishRecipientKey, recipientKeyOf, sealTo, unseal } from "./secrets/recipients.ts";
 
 /** The first release that reads encrypted sessions. */
 const ENCRYPTING_RELEASE = 6;
-/** Epochs that a device waits for the data key before it joins a guardian's session without it. */
-const JOIN_WAIT = 3;
+
+/** A long-term secret under which this device wraps. Only a data key has `removals`. */
+interface Wrapping extends Pick<KeyRecord, "removals"> {
+  readonly key: Uint8Array;
+}
 
 /** The epoch of its author's upgrade, after which it starts and joins only encrypted sessions. */
 const upgrades = noteType("secrets", "EncryptsSessions", record({ after: integer({ min: 0 }) }));
@@ -58,6 +65,7 @@ export function encryptionBy(
   return (
     ledger.sessionKeys && {
       share: (sharing) => readers().share(sharing),
+      keep: (sharing) => readers().keep(sharing),
       exposure: (session, from) => readers().exposure(session, from),
     }
   );
@@ -66,12 +74,13 @@ export function encryptionBy(
 export class SessionReaders implements SessionEncryption {
   readonly #context: AccountContext;
   readonly #rewrap: Rewrap;
-  /** The id of each data key, by its name in a key record. */
-  readonly #dataKeyIds = new Map<string, string>();
+  readonly #knowsLoss: () => boolean;
 
-  constructor(context: AccountContext, rewrap: Rewrap) {
+  /** @param knowsLoss whether this device knows of a lost one that is still a member */
+  constructor(context: AccountContext, rewrap: Rewrap, knowsLoss: () => boolean) {
     this.#context = context;
     this.#rewrap = rewrap;
+    this.#knowsLoss = knowsLoss;
   }
 
   /** Resolves once the ledger can use this device's stored keys. */
@@ -79,14 +88,16 @@ export class SessionReaders implements SessionEncryption {
     const { device, ledger, reconciler, signal, onError } = this.#context;
     ledger.sessionKeys?.add([device.signing.secretKey]);
     const take = (event: SignedEvent): void => void this.#unseal(event).catch(onError);
+    const takeStored = (session: string): void => {
+      for (const event of ledger.events({ session, step: KEY_STEP })) take(event);
+    };
     const stop = ledger.subscribe((event) => {
       if (event.step === KEY_STEP) take(event);
+      else if (event.step === openedStep) takeStored(event.session);
       else if (secretNotes.RecipientKey.matches(event)) reconciler.wake();
     });
     onClose(signal, stop);
-    for (const { id, participants } of recentSessions(ledger))
-      if (rolesPlayedBy(participants, device.id).length > 0 && awaitsKey(ledger, id))
-        for (const event of ledger.events({ session: id, step: KEY_STEP })) take(event);
+    for (const { id } of recentSessions(ledger)) takeStored(id);
     reconciler.add({
       kind: "record",
       on: ON_MEMBERS,
@@ -98,20 +109,16 @@ export class SessionReaders implements SessionEncryption {
 
   /** Lets the ledger use the data keys that this device has now. */
   addDataKeys(): Promise<void> {
-    const add = (keys: readonly DataKey[]): void => {
-      for (const { id, key } of keys) this.#dataKeyIds.set(wrappingKey(key).name, id);
+    const add = (keys: readonly DataKey[]): void =>
       this.#context.ledger.sessionKeys?.add(keys.map(({ key }) => key));
-    };
     // `Rewrap` reports a damaged file.
     return this.#rewrap.keys.all().then(add, () => undefined);
   }
 
-  share(sharing: Sharing): Promise<SecretCopies> | undefined {
+  share(sharing: Sharing): Awaitable<KeyRecord> | undefined {
     const { ledger, device } = this.#context;
-    const { session, hasVeto } = sharing;
-    const others = [...new Set(Object.values(session.participants).flat())].filter(
-      (id) => id !== device.id,
-    );
+    const { session, hasVeto, isDeclined } = sharing;
+    const others = playersOf(session).filter((id) => id !== device.id);
     const openings = ledger.events({ session: session.id, step: openedStep });
     if (openings.length === 0) return this.#shareAsStarter(sharing, others);
     // Nobody can check a copy that is sealed to another, so a starter could silence a participant.
@@ -120,24 +127,54 @@ export class SessionReaders implements SessionEncryption {
     const recipients = others.filter(
       (id) => isRepeated && openings.every(({ author }) => author !== id),
     );
-    const isWrapped = ledger.sessionKeys?.hasWrapped(session) === true;
-    if (isWrapped && recipients.length === 0) return undefined;
-    return this.#shareAsJoiner(sharing, recipients, isWrapped);
+    const withSeals = (record: KeyRecord | undefined): Awaitable<KeyRecord> | undefined =>
+      recipients.length === 0 ? record : this.#sealed(sharing, record, recipients);
+    // A decline may be a veto, so it does not wait for a new data key.
+    if (isDeclined || ledger.sessionKeys?.hasWrapped(session) === true)
+      return withSeals(this.keep(sharing));
+    return this.#keyWithoutWait().then((key) =>
+      this.#sealed(sharing, this.#wrapped(sharing, key), recipients),
+    );
   }
 
-  async #shareAsStarter(sharing: Sharing, others: readonly string[]): Promise<SecretCopies> {
+  keep(sharing: Pick<Sharing, "session" | "secret">): KeyRecord | undefined {
+    if (this.#context.ledger.sessionKeys?.hasWrapped(sharing.session) === true) return undefined;
+    return this.#wrapped(sharing, this.#keyAtHand() ?? this.#ownKey());
+  }
+
+  #shareAsStarter(sharing: Sharing, others: readonly string[]): Awaitable<KeyRecord> {
+    const needsOnlyKey =
+      this.#recipients(sharing, others, true).length === 0 && this.#outdated(others).length === 0;
+    const key = needsOnlyKey ? this.#keyAtHand() : undefined;
+    return key === undefined ? this.#shareOnceReady(sharing, others) : this.#wrapped(sharing, key);
+  }
+
+  /** With a veto, all get a sealed copy: a device that lacks the data key would consent by its silence. */
+  #recipients(
+    { hasVeto }: Sharing,
+    others: readonly string[],
+    usesDataKey: boolean,
+  ): readonly string[] {
+    const voters = usesDataKey && !hasVeto ? voterIds(this.#context) : [];
+    return others.filter((id) => !voters.includes(id));
+  }
+
+  async #shareOnceReady(sharing: Sharing, others: readonly string[]): Promise<KeyRecord> {
     const { device, time } = this.#context;
-    const { session, signal } = sharing;
+    const { session, signal, servesAnother } = sharing;
     const { protocol, expires = Infinity } = session;
     const where = { protocol, device: device.id };
-    const voters = this.#hasDataKeys() ? voterIds(this.#context) : [];
-    const recipients = others.filter((id) => !voters.includes(id));
-    await this.#awaitReaders(session, others, recipients, signal).catch((error: unknown) => {
+    const awaited = this.#recipients(sharing, others, this.#hasDataKeys());
+    await this.#awaitReaders(session, others, awaited, signal).catch((error: unknown) => {
       throw signal.aborted ? cancelled(signal.reason, where) : error;
     });
     // A session that has expired already is still opened, and ends as any other does.
-    const key = await this.#ownKey(signal, expires > time.epoch() ? expires : Infinity);
-    if (key !== undefined) return this.#copies(sharing, key, recipients);
+    const epoch = expires > time.epoch() ? expires : Infinity;
+    const key = await (servesAnother ? this.#keyWithoutWait() : this.#awaitKey(signal, epoch));
+    if (key !== undefined) {
+      const recipients = this.#recipients(sharing, others, key.removals !== undefined);
+      return this.#sealed(sharing, this.#wrapped(sharing, key), recipients);
+    }
     if (this.#context.signal.aborted) throw closedError(session, device.id);
     if (signal.aborted) throw cancelled(signal.reason, where);
     throw new ProtocolError({
@@ -149,47 +186,38 @@ export class SessionReaders implements SessionEncryption {
     });
   }
 
-  async #shareAsJoiner(
-    sharing: Sharing,
-    recipients: readonly string[],
-    isWrapped: boolean,
-  ): Promise<SecretCopies> {
-    const { device, time } = this.#context;
-    if (isWrapped) return this.#copies(sharing, undefined, recipients);
-    // The session's deadlines run already, so it must not wait for the removal of a lost device.
-    const key = await this.#ownKey(undefined, time.epoch() + JOIN_WAIT);
-    return this.#copies(sharing, key ?? device.signing.secretKey, recipients);
+  #wrapped(
+    { session, secret }: Pick<Sharing, "session" | "secret">,
+    { key, removals }: Wrapping,
+  ): KeyRecord {
+    const { ledger, device, signal } = this.#context;
+    if (signal.aborted) throw closedError(session, device.id);
+    ledger.sessionKeys?.add([key]);
+    return { copies: wrapSecret(session.id, secret, wrappingKey(key)), removals };
   }
 
-  /** Wraps the secret under a key of this device, and seals it to each recipient that has published a key. */
-  async #copies(
+  /** Adds a sealed copy for each recipient that has published a key. */
+  async #sealed(
     { session, secret }: Sharing,
-    key: Uint8Array | undefined,
+    record: KeyRecord | undefined,
     recipients: readonly string[],
-  ): Promise<SecretCopies> {
-    const { ledger, device, signal } = this.#context;
-    const copies = { ...(key && wrapSecret(session.id, secret, wrappingKey(key))) };
-    if (key !== undefined) ledger.sessionKeys?.add([key]);
+  ): Promise<KeyRecord> {
+    const { device, signal } = this.#context;
+    const copies = { ...record?.copies };
     for (const id of recipients) {
       const recipient = this.#recipientKey(id);
       if (recipient !== undefined)
         copies[id] = await sealTo(this.#context, recipient, subjectOf(session.id), secret);
     }
     if (signal.aborted) throw closedError(session, device.id);
-    return copies;
+    return { ...record, copies };
   }
 
-  exposure({ id, origin }: Session, from: string): string | undefined {
+  exposure(session: Session, from: string): string | undefined {
     const { ledger, device } = this.#context;
-    const written = (step: string): readonly SignedEvent[] =>
-      ledger.events({ session: id, step, authors: [from] });
-    if (isEncrypted(origin)) {
-      const names = written(KEY_STEP).flatMap((each) => [...copiesIn(each).keys()]);
-      return names.some((name) => this.#isKnownToRemoved(this.#dataKeyIds.get(name)))
-        ? "a device that has been removed could read the session. Start it again"
-        : undefined;
-    }
-    const epoch = written(openedStep)[0]?.epoch ?? 0;
+    if (isEncrypted(session.origin)) return this.#exposureToDevices(session);
+    const [opening] = ledger.events({ session: session.id, step: openedStep, authors: [from] });
+    const epoch = opening?.epoch ?? 0;
     const precedesUpgrade = (member: string): boolean =>
       this.#wasUpgraded(member) && epoch <= (this.#upgradedAt(member) ?? Infinity);
     return [device.id, from].some(precedesUpgrade)
@@ -197,15 +225,31 @@ export class SessionReaders implements SessionEncryption {
       : `guardians could read the session. Start it with a Home of version 0.6 or later on ${from}`;
   }
 
-  /** Whether a device or a kit has been removed since the data key with this id was generated. */
-  #isKnownToRemoved(id: string | undefined): boolean {
-    const { keys } = this.#rewrap;
-    if (id === undefined || [...keys.currentIds(), ...keys.currentIds("interim")].includes(id))
-      return false;
-    const records = readRecords(this.#context, "WithheldDataKey").filter((one) => one.id === id);
-    const before = new Set(records.flatMap(({ from }) => from));
-    return this.#context.ledger.state.constitution.former.some(
-      (one) => (one.kind === "device" || isRecoveryKit(one)) && !before.has(one.id),
+  #exposureToDevices(session: Session): string | undefined {
+    const { ledger, device } = this.#context;
+    const players = playersOf(session);
+    const removed = this.#rewrap.keys.removedIds();
+    const counts = ledger
+      .events({ session: session.id, step: KEY_STEP, authors: players })
+      .flatMap((each) => removalsBefore(each) ?? []);
+    if (
+      counts.some((count) => count < removed.length) ||
+      players.some((id) => removed.includes(id))
+    )
+      return "a device that has been removed could read the session. Start it again";
+    // Another device may be the lost one, or wrap the secret before it hears of the loss.
+    const isShared =
+      counts.length > 0 ||
+      voterIds(this.#context).some((id) => id !== device.id && players.includes(id));
+    return isShared && this.#knowsLoss()
+      ? "a device that is reported lost could read the session. Start it again once that one is removed"
+      : undefined;
+  }
+
+  #outdated(members: readonly string[]): readonly string[] {
+    const { ledger } = this.#context;
+    return members.filter(
+      (id) => formatOf(ledger, id) > 1 && releaseOf(ledger, id) < ENCRYPTING_RELEASE,
     );
   }
 
@@ -220,10 +264,11 @@ export class SessionReaders implements SessionEncryption {
     signal: AbortSignal,
   ): Promise<void> {
     const { ledger, device, reconciler, time } = this.#context;
-    const outdated = (): readonly string[] =>
-      others.filter((id) => formatOf(ledger, id) > 1 && releaseOf(ledger, id) < ENCRYPTING_RELEASE);
     const missing = (): readonly string[] => [
-      ...new Set([...outdated(), ...recipients.filter((id) => !this.#recipientKey(id))]),
+      ...new Set([
+        ...this.#outdated(others),
+        ...recipients.filter((id) => !this.#recipientKey(id)),
+      ]),
     ];
     if (missing().length === 0) return;
     const hide = reconciler.show(() => ({
@@ -234,7 +279,13 @@ export class SessionReaders implements SessionEncryption {
     const wait = { deadline: time.epoch() + UPGRADE_WAIT, signal };
     if (await reconciler.until(() => missing().length === 0, wait).finally(hide)) return;
     const where = { protocol, device: device.id };
-    requireRelease(ledger, outdated(), ENCRYPTING_RELEASE, "an encrypted session", where);
+    requireRelease(
+      ledger,
+      this.#outdated(others),
+      ENCRYPTING_RELEASE,
+      "an encrypted session",
+      where,
+    );
     const names = missing().join(", ");
     throw new ProtocolError({
       code: "Timeout",
@@ -251,18 +302,41 @@ export class SessionReaders implements SessionEncryption {
     return membership !== "guardian" && membership !== "awaiting-recovery";
   }
 
+  #ownKey(): Wrapping {
+    return { key: this.#context.device.signing.secretKey };
+  }
+
+  /** A removal may have come between the choice of a key and this call. */
+  #asWrapping({ id, key }: DataKey): Wrapping {
+    const { keys } = this.#rewrap;
+    const isCurrent = keys.currentIds().includes(id) || keys.currentIds("interim").includes(id);
+    return { key, removals: isCurrent ? keys.removedIds().length : 0 };
+  }
+
+  #keyAtHand(): Wrapping | undefined {
+    const key = this.#knowsLoss() ? undefined : this.#rewrap.keyAtHand();
+    return key && this.#asWrapping(key);
+  }
+
+  /** For a session whose deadlines run already. `Rewrap` reports why it has no key. */
+  async #keyWithoutWait(): Promise<Wrapping> {
+    if (this.#knowsLoss()) return this.#ownKey();
+    const key = await this.#awaitKey(undefined, Infinity).catch(() => undefined);
+    return key ?? this.#ownKey();
+  }
+
   /**
    * Returns the current data key, or the signing secret of a member that gets none. The result is
    * `undefined` if the wait ends first, since there is no data key while a lost device is a member.
    */
-  async #ownKey(cancel: AbortSignal | undefined, epoch: number): Promise<Uint8Array | undefined> {
-    const { device, time } = this.#context;
-    if (!this.#hasDataKeys()) return device.signing.secretKey;
+  async #awaitKey(cancel: AbortSignal | undefined, epoch: number): Promise<Wrapping | undefined> {
+    const { time } = this.#context;
+    if (!this.#hasDataKeys()) return this.#ownKey();
     const late = new AbortController();
     const cancelTimer = epoch === Infinity ? undefined : time.at(epoch, () => late.abort());
     const signal = anySignal([cancel ?? [], late.signal, this.#context.signal].flat());
     try {
-      return (await this.#rewrap.currentKey(signal)).key;
+      return this.#asWrapping(await this.#rewrap.currentKey(signal));
     } catch (error) {
       if (signal.aborted) return undefined;
       throw error;
@@ -278,7 +352,8 @@ export class SessionReaders implements SessionEncryption {
   async #unseal(event: SignedEvent): Promise<void> {
     const { ledger, device } = this.#context;
     const sealed = copiesIn(event).get(device.id);
-    const secret = sealed && (await unseal(this.#context, subjectOf(event.session), sealed));
+    if (sealed === undefined || !awaitsKey(ledger, event.session)) return;
+    const secret = await unseal(this.#context, subjectOf(event.session), sealed);
     if (secret !== undefined) ledger.sessionKeys?.addUnsealed(event, secret);
   }
 
@@ -311,6 +386,10 @@ export class SessionReaders implements SessionEncryption {
     return upgrades.read(this.#context.ledger).find(({ author }) => author === member)?.payload
       .after;
   }
+}
+
+function playersOf({ participants }: Session): readonly string[] {
+  return [...new Set(Object.values(participants).flat())];
 }
 
 function subjectOf(session: string): string {

@@ -14,6 +14,7 @@ import { abortCauseOf, abortRecord } from "../role/abort-record.ts";
 import { sessionOn } from "../journal/opened-session.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
+import { keepSecret } from "./encryption.ts";
 
 /**
  * Writes an abort record for each of this device's roles that has not ended, if a peer's abort says
@@ -29,15 +30,18 @@ export function acknowledgeAbort(participant: Omit<Participant, "session">, id: 
   if (peerAbort === undefined || session === undefined) return;
   // Give the peer's abort as the cause of this device's.
   const aborts = { by: [], left: [], decided: true, cause: abortCauseOf(peerAbort) };
-  for (const role of rolesPlayedBy(session.participants, device.id))
-    if (!recordsIn(ledger, id).endOf(role, device.id).hasEnded)
-      writeRecordAlone(
-        { ...participant, session },
-        {
-          step: abortedStep(role),
-          event: event(peerAbort.type, abortPayload, "device"),
-          payload: abortRecord(abortedError(aborts, {}, []), []),
-          place: {},
-        },
-      );
+  const roles = rolesPlayedBy(session.participants, device.id).filter(
+    (role) => !recordsIn(ledger, id).endOf(role, device.id).hasEnded,
+  );
+  if (roles.length > 0) keepSecret({ ...participant, session });
+  for (const role of roles)
+    writeRecordAlone(
+      { ...participant, session },
+      {
+        step: abortedStep(role),
+        event: event(peerAbort.type, abortPayload, "device"),
+        payload: abortRecord(abortedError(aborts, {}, []), []),
+        place: {},
+      },
+    );
 }

@@ -47,8 +47,8 @@ import { eraseKeys } from "../sealing/one-time-keys.ts";
 import { groupKeyFault } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
-import { dueCopies, writeKeyRecords } from "./encryption.ts";
-import type { SecretCopies, SessionEncryption } from "./encryption.ts";
+import { dueKeyRecord, writeKeyRecords } from "./encryption.ts";
+import type { KeyRecord, SessionEncryption } from "./encryption.ts";
 import { awaitUpgrades } from "./outdated-peers.ts";
 import { bindRoles, actionsForVersion } from "./passed-actions.ts";
 import type { Versioned } from "./passed-actions.ts";
@@ -245,25 +245,25 @@ export class SessionHost {
     return shared;
   }
 
-  /** Opens the session. It does so at once, unless it needs a key record or has an outdated peer. */
+  /** Opens the session. It does so at once, unless its key record takes time or it has an outdated peer. */
   #open(
     session: Session,
     scripts: readonly Script[],
     settings: RoleSettings,
   ): Promise<void> | undefined {
-    const write = (copies: SecretCopies): void => {
+    const write = (record: KeyRecord | undefined): void => {
       settings.beforeOpening?.();
       // The key comes first, so that a crash leaves no open session that nobody can read.
-      writeKeyRecords({ ...this.options, session }, copies);
+      if (record !== undefined) writeKeyRecords({ ...this.options, session }, record);
       announce({ ...this.options, session });
     };
-    const afterUpgrades = (copies: SecretCopies = {}): Promise<void> | undefined => {
+    const afterUpgrades = (record: KeyRecord | undefined): Promise<void> | undefined => {
       const upgrades = awaitUpgrades(this.options, session, scripts, settings);
-      if (upgrades === undefined) write(copies);
-      return upgrades?.then(() => write(copies));
+      if (upgrades === undefined) write(record);
+      return upgrades?.then(() => write(record));
     };
-    const due = dueCopies(this.options, session, scripts, settings);
-    return due === undefined ? afterUpgrades() : due.then(afterUpgrades);
+    const due = dueKeyRecord(this.options, session, scripts, settings);
+    return due instanceof Promise ? due.then(afterUpgrades) : afterUpgrades(due);
   }
 
   /** Like `run`, but registers the session as running, and returns a handle on it. */

@@ -14,6 +14,7 @@ import { abortPayload } from "../../schema.ts";
 import { abortRecord } from "../role/abort-record.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
+import { keepSecret } from "./encryption.ts";
 
 /**
  * Aborts this device's roles in a session whose protocol version it lacks.
@@ -31,6 +32,7 @@ export function abortUnknownVersion(
   const roles = rolesPlayedBy(session.participants, device.id).filter(
     (role) => !recordsIn(ledger, session.id).endOf(role, device.id).hasEnded,
   );
+  if (roles.length > 0) keepSecret(participant);
   for (const role of roles)
     writeRecordAlone(participant, {
       step: abortedStep(role),

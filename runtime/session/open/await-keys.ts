@@ -102,7 +102,7 @@ async function awaitKeys(
     missing,
     check,
     deadline: Math.min(expires, time.epoch() + patience),
-    atDeadline: () => noKeyError(missing(), where),
+    atDeadline: () => noSealingKeyError(missing(), where),
     onWaiting: () => undefined,
   });
   const hide = showWait?.(protocol, missing);
@@ -115,7 +115,10 @@ async function awaitKeys(
   }
 }
 
-function noKeyError(missing: readonly string[], where: ProtocolError["where"]): ProtocolError {
+function noSealingKeyError(
+  missing: readonly string[],
+  where: ProtocolError["where"],
+): ProtocolError {
   const names = missing.join(", ");
   return new ProtocolError({
     code: "Timeout",

@@ -18,7 +18,7 @@ import { joinedParams, withParsedParams } from "../../origin/params.ts";
 import { anySignal } from "../../time/signals.ts";
 import { loggable } from "../../value/loggable.ts";
 import type { Backlog } from "../../wait/backlog.ts";
-import { isOfApplication, mayBeEncrypted, watchKeys } from "../host/encryption.ts";
+import { allowsEncryption, exposureOf, isOfApplication, watchKeys } from "../host/encryption.ts";
 import type { SessionEncryption } from "../host/encryption.ts";
 import type { Settlement } from "../host/settlement.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
@@ -268,9 +268,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     // A resumed session's params were accepted when this device first joined, so they are not
     // checked again.
     if (session.digest !== protocol.digest || resumed === true) return undefined;
-    const exposure = isOfApplication(protocol)
-      ? this.#options.sessionEncryption?.exposure(session, from)
-      : undefined;
+    const exposure = exposureOf(this.#options, { protocol, session, from });
     return exposure ?? paramsFault(protocol, sentParams(session));
   }
 
@@ -316,7 +314,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       if (record.kind !== "opened" || record.origin.kind !== "opened") continue;
       const { session, origin } = record;
       // A missing key may be on its way, so that session is not declined either.
-      if (lacksKey(origin) || (isEncrypted(origin) && !mayBeEncrypted(this.#protocol)))
+      if (lacksKey(origin) || (isEncrypted(origin) && !allowsEncryption(this.#protocol)))
         return undefined;
       const from = event.author;
       // The opener knows the session's secret, so a guardian without a role must not open one.

@@ -11,6 +11,7 @@ import { peerText } from "../../event/peer-text.ts";
 import type { Session } from "../../event/session.ts";
 import { sentParams } from "../../event/session.ts";
 import { drive } from "../../task.ts";
+import { exposureOf } from "../host/encryption.ts";
 import { bindRoles, fieldOf, actionsForVersion, requireNoPrompts } from "../host/passed-actions.ts";
 import type { PromptingRun, RunOptions } from "../host/run.ts";
 import type { SessionHost } from "../host/session-host.ts";
@@ -60,6 +61,12 @@ export function joinOn<Params, Who extends Participants, Inputs, Result, Actions
   const { protocol, session } = invitation;
   if (invitation.resumed !== true) requireParams(protocol, sentParams(session));
   const { earlier } = invitation;
+  // A device may have been lost or removed while the handler asked its user.
+  const exposure = invitation.resumed === true ? undefined : exposureOf(host.options, invitation);
+  if (exposure !== undefined) {
+    const signal = AbortSignal.abort(new Cancellation("Declined", exposure));
+    return host.play(protocol, earlier?.session ?? session, { signal });
+  }
   if (earlier === undefined) return host.play(protocol, session, joining);
   const actions = earlier.versions.actionsFor(
     protocol.scripts,

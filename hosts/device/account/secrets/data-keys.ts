@@ -213,7 +213,7 @@ export class DataKeys {
   async generate(kind: KeyKind): Promise<DataKey> {
     const generated = withKeyId(this.#context.device.random(32));
     await this.add(generated.id, generated.key);
-    const from = this.#removedIds();
+    const from = this.removedIds();
     if (from.length > 0) writeRecord(this.#context, "WithheldDataKey", { id: generated.id, from });
     writeRecord(this.#context, "NewDataKey", {
       id: generated.id,
@@ -241,11 +241,12 @@ export class DataKeys {
    * another label predates a removal, so a removed device may know it.
    */
   #generationLabel(kind: KeyKind): string {
-    const hash = toHex(labelled("aura/data-key/generation/v1", ...this.#removedIds()));
+    const hash = toHex(labelled("aura/data-key/generation/v1", ...this.removedIds()));
     return kind === "interim" ? INTERIM_PREFIX + hash : hash;
   }
 
-  #removedIds(): readonly string[] {
+  /** Returns the devices and kits that had data keys, and have been removed. */
+  removedIds(): readonly string[] {
     const { former } = this.#context.ledger.state.constitution;
     return idsOf(former.filter((one) => one.kind === "device" || isRecoveryKit(one))).toSorted();
   }

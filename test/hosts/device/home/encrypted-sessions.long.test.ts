@@ -1,7 +1,9 @@
 /** What the members of an account can read of an application's sessions. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { event } from "../../../../dsl/index.ts";
 import { cooldown } from "../../../../examples/10-cooldown/generated/cooldown.protocol.ts";
 import { readLedger } from "../../../../hosts/device/disk/ledger-readers.ts";
+import { Rewrap } from "../../../../hosts/device/account/operations/rewrap.ts";
 import { SessionReaders } from "../../../../hosts/device/account/session-readers.ts";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { RelayChannel } from "../../../../hosts/device/network/channel/relay-channel.ts";
@@ -14,9 +16,10 @@ import * as format from "../../../../runtime/format.ts";
 import { checkReceipt, makeReceipt, openSession } from "../../../../runtime/index.ts";
 import type { Ledger, Receipt, SignedEvent } from "../../../../runtime/index.ts";
 import { UPGRADE_WAIT } from "../../../../runtime/ledger/format-support.ts";
-import type { SecretCopies } from "../../../../runtime/session/host/encryption.ts";
+import { integer, record } from "../../../../runtime/schema.ts";
+import type { KeyRecord } from "../../../../runtime/session/host/encryption.ts";
 import { sessionOn } from "../../../../runtime/session/journal/opened-session.ts";
-import { announce } from "../../../../runtime/session/send/write.ts";
+import * as write from "../../../../runtime/session/send/write.ts";
 import { auction } from "../../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import { clinic } from "../../../fixtures/protocols/clinic/generated/clinic.protocol.ts";
 import { course } from "../../../fixtures/protocols/clinic/generated/course.protocol.ts";
@@ -79,13 +82,64 @@ function expectReadable(home: Home, session: string): void {
 }
 
 /** Makes the next starter publish other copies of its secret. */
-function changeFirstCopies(change: (copies: SecretCopies) => SecretCopies): void {
+function changeFirstCopies(change: (copies: KeyRecord["copies"]) => KeyRecord["copies"]): void {
   const share: SessionReaders["share"] = Reflect.get(SessionReaders.prototype, "share");
   const spy = vi.spyOn(SessionReaders.prototype, "share");
   onTestFinished(() => spy.mockRestore());
-  spy.mockImplementationOnce(function (this: SessionReaders, sharing) {
-    return share.call(this, sharing)?.then(change);
+  spy.mockImplementationOnce(async function (this: SessionReaders, sharing) {
+    const own = (await share.call(this, sharing)) ?? expect.unreachable();
+    return { ...own, copies: change(own.copies) };
   });
+}
+
+/** Keeps a device from the data key that a removal brings. Returns a function that gives it the key. */
+async function withholdDataKey(w: Scene, name: string): Promise<() => void> {
+  const { sessionKeys = expect.unreachable() } = ledgerOf(w, name);
+  const add = vi.spyOn(sessionKeys, "add").mockReturnValue();
+  await w.add("laptop", "old");
+  await remove(w, "old");
+  return () => {
+    const withheld = add.mock.calls.flatMap(([keys]) => keys);
+    add.mockRestore();
+    sessionKeys.add(withheld);
+  };
+}
+
+async function remove(w: Scene, name: string): Promise<void> {
+  await w.run(w.home("laptop").removeDevice(name));
+  await w.close(name);
+  w.device(name).errors.length = 0;
+  await w.settle();
+}
+
+/** The laptop reports the tablet as lost, and the phone's user takes an hour to answer. */
+async function reportTablet(w: Scene): Promise<void> {
+  w.device("phone").policy.change = () => w.sleep(3600).then(() => true);
+  w.home("laptop")
+    .lost("tablet")
+    .catch(() => undefined);
+  await w.pass(10);
+}
+
+async function withoutTablet(guardians: readonly string[] = []): Promise<Scene> {
+  const w = await Scene.create(["laptop", "phone", "tablet"], guardians);
+  await w.close("tablet");
+  await w.pass(60);
+  return w;
+}
+
+/** A consultation that waits long for its doctor. */
+function consultSlowly(w: Scene, patient: string, doctor: string) {
+  return w.home(patient).start(clinic, {
+    participants: { patient, doctor },
+    params: { ward: "marked-ward", at: 1 },
+    actions: { patient: { Symptom: () => "marked-symptom" } },
+    pace: 100,
+  });
+}
+
+function declinedFor(word: string): object {
+  return { reason: "Declined", detail: expect.stringContaining(word) };
 }
 
 function signedIn({ proof }: Receipt): readonly SignedEvent[] {
@@ -242,7 +296,7 @@ describe("a guardian without a role", () => {
       participants: { patient: "laptop", doctor: "phone" },
       nonce: new Uint8Array(16),
     });
-    announce({ ledger, device, time, session });
+    write.announce({ ledger, device, time, session });
     await w.settle();
     expect(ledgerOf(w, "phone").state.session(session.id)?.status).toBe("Pending");
     expect(handler).not.toHaveBeenCalled();
@@ -375,21 +429,14 @@ describe("a device", () => {
 
   it("waits for the key instead of declining or blaming", async () => {
     const w = await Scene.create(["laptop", "phone"]);
-    const { sessionKeys } = ledgerOf(w, "phone");
-    const add = vi.spyOn(sessionKeys ?? expect.unreachable(), "add").mockReturnValue();
-    await w.add("laptop", "tablet");
-    await w.run(w.home("laptop").removeDevice("tablet"));
-    await w.close("tablet");
-    w.device("tablet").errors.length = 0;
+    const giveKey = await withholdDataKey(w, "phone");
     w.home("phone").handle(clinic, () => DOCTOR);
     const run = consult(w, "laptop", "phone");
     await w.pass(20);
     expect(ledgerOf(w, "phone").events({ session: run.session.id, authors: ["phone"] })).toEqual(
       [],
     );
-    const withheld = add.mock.calls.flatMap(([keys]) => keys);
-    add.mockRestore();
-    sessionKeys?.add(withheld);
+    giveKey();
     expect(await w.run(run.result, 30)).toBe("marked-diagnosis");
   });
 
@@ -442,6 +489,8 @@ describe("a device", () => {
 
   it("gets a session with a veto from any participant that can read it", async () => {
     const w = await Scene.create(["laptop", "phone", "tablet"]);
+    await withholdDataKey(w, "tablet");
+    changeFirstCopies((copies) => ({ ...copies, tablet: new Uint8Array(8) }));
     const { sessionKeys } = ledgerOf(w, "tablet");
     const unwrapped = vi.spyOn(sessionKeys ?? expect.unreachable(), "addUnsealed");
     for (const name of ["phone", "tablet"]) w.home(name).handle(cooldown, () => ({}));
@@ -469,6 +518,188 @@ describe("a device", () => {
     await w.until(() => w.device("phone").home === undefined, 10);
     (await w.open("phone")).handle(course, () => ({}));
     await w.run(result, 60);
+  });
+});
+
+describe("a session that a removed or lost device could read", () => {
+  it("is declined if the removal comes while the handler asks its user", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet"]);
+    const handler = vi.fn<() => Promise<typeof DOCTOR>>(() => w.sleep(600).then(() => DOCTOR));
+    w.home("phone").handle(clinic, handler);
+    const { result } = consultSlowly(w, "laptop", "phone");
+    await w.until(() => handler.mock.calls.length > 0, 5);
+    await remove(w, "tablet");
+    await expect(w.run(result)).rejects.toMatchObject(declinedFor("removed"));
+    await w.settle();
+    expect(w.device("phone").errors.splice(0)).toMatchObject([declinedFor("removed")]);
+  });
+
+  it("is declined at once while a loss is reported", async () => {
+    const w = await withoutTablet();
+    const { result } = consultSlowly(w, "laptop", "phone");
+    await reportTablet(w);
+    w.home("phone").handle(clinic, () => DOCTOR);
+    await expect(w.run(result, 2)).rejects.toMatchObject(declinedFor("lost"));
+  });
+
+  it("is not one that a guardian has with a single device, which keeps the secret to itself", async () => {
+    const w = await withoutTablet(["aunt"]);
+    await reportTablet(w);
+    const id = await consulted(w, "aunt", "laptop");
+    expectReadable(w.home("laptop"), id);
+    expect(marksOf(w, "phone")).toEqual([]);
+  });
+
+  it("is declined by a guardian too", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet"], ["aunt"]);
+    const { result } = consultSlowly(w, "laptop", "aunt");
+    await remove(w, "tablet");
+    w.home("aunt").handle(clinic, () => DOCTOR, ANYONE);
+    await expect(w.run(result)).rejects.toMatchObject(declinedFor("removed"));
+  });
+
+  it.each([
+    ["another participant has wrapped its secret", "laptop"],
+    ["that device is a participant", "tablet"],
+  ])("is declined if %s", async (_, other) => {
+    const w = await Scene.create(["laptop", "phone", "tablet"], ["aunt"]);
+    const inputs = { limit: 20, address: "Elm" };
+    w.home("laptop").handle(auction, () => ({ inputs, onRun: () => undefined }), ANYONE);
+    const { session } = w.home("aunt").start(auction, {
+      participants: { seller: "aunt", bidder: [other, "phone"] },
+      params: { item: "a clock", least: 10 },
+      inputs,
+      pace: 100,
+    });
+    await w.pass(5);
+    await remove(w, "tablet");
+    const handler = vi.fn<() => { inputs: typeof inputs }>(() => ({ inputs }));
+    w.home("phone").handle(auction, handler, ANYONE);
+    await w.pass(5);
+    expect(handler).not.toHaveBeenCalled();
+    expect(
+      ledgerOf(w, "aunt").events({
+        session: session.id,
+        step: "aborted.bidder",
+        authors: ["phone"],
+      }),
+    ).toMatchObject([{ payload: { reason: expect.stringContaining("removed") } }]);
+  });
+
+  it("goes on to its threshold event if it was open before the report", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet"]);
+    await w.run(w.home("laptop").makeKey("sig", of(2, "laptop", "phone")));
+    await w.close("tablet");
+    await w.pass(60);
+    const { group = expect.unreachable() } = w.on("laptop").agent.host;
+    const sign = group.sign.bind(group);
+    vi.spyOn(group, "sign").mockImplementation((...given) =>
+      w.sleep(20).then(() => sign(...given)),
+    );
+    const inputs = { limit: 10 };
+    w.home("phone").handle(payment, () => ({ inputs }));
+    const params = { bill: "marked-bill", amount: 5 };
+    const participants = { treasurer: "laptop", member: ["phone"] };
+    const { result } = w.home("laptop").start(payment, { participants, params, inputs });
+    await w.pass(3);
+    await reportTablet(w);
+    expect(await w.run(result, 30)).toEqual(params);
+  });
+});
+
+describe("a veto", () => {
+  it("and an answer are written by a device that can get no data key", async () => {
+    const w = await Scene.create(["laptop"], ["aunt"]);
+    const keyAtHand = vi.spyOn(Rewrap.prototype, "keyAtHand").mockReturnValue(undefined);
+    const currentKey = vi
+      .spyOn(Rewrap.prototype, "currentKey")
+      .mockRejectedValue(new Error("damaged"));
+    onTestFinished(() => [keyAtHand, currentKey].forEach((spy) => spy.mockRestore()));
+    await consulted(w, "aunt", "laptop");
+    currentKey.mockReturnValue(new Promise(() => undefined));
+    w.home("laptop").handle(clinic, () => ({ decline: "never" }), ANYONE);
+    const { result } = consult(w, "aunt", "laptop");
+    await expect(w.run(result, 2)).rejects.toMatchObject(declinedFor("never"));
+  });
+
+  it("can come from a device that lacks the starter's data key", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet"]);
+    await withholdDataKey(w, "phone");
+    const handler = vi.fn<() => { decline: string }>(() => ({ decline: "never" }));
+    w.home("phone").handle(cooldown, handler);
+    w.home("laptop").start(cooldown, {
+      participants: { helper: "laptop", owner: ["phone", "tablet"] },
+      params: { device: "desk" },
+    });
+    await w.pass(5);
+    expect(handler).toHaveBeenCalledOnce();
+  });
+});
+
+describe("the opening", () => {
+  it("is written before start returns, if the data key is all that it needs", async () => {
+    const w = await Scene.create(["laptop", "phone"]);
+    const { session } = consult(w, "laptop", "phone");
+    expect(JSON.stringify(w.home("laptop").receipt(session.id))).toContain("marked-ward");
+  });
+
+  it("invites a guardian that has restarted since the key record", async () => {
+    const w = await Scene.create(["laptop"], ["aunt"]);
+    const announce = vi.spyOn(write, "announce").mockReturnValueOnce();
+    onTestFinished(() => announce.mockRestore());
+    const { result } = consultSlowly(w, "laptop", "aunt");
+    await w.pass(5);
+    await w.close("aunt");
+    (await w.open("aunt")).handle(clinic, () => DOCTOR, ANYONE);
+    await w.pass(5);
+    write.announce(announce.mock.calls[0]?.[0] ?? expect.unreachable());
+    expect(await w.run(result, 600)).toBe("marked-diagnosis");
+  });
+});
+
+it("a cooldown shows in the status of a session for those who can read it", async () => {
+  const w = await Scene.create(["laptop", "phone"], ["aunt"]);
+  const { session } = consultSlowly(w, "laptop", "phone");
+  await w.pass(2);
+  const { ledger, device, time } = w.on("laptop").agent;
+  write.writeRecordAlone(
+    { ledger, device, time, session },
+    {
+      step: "Pause",
+      event: event("StartCooldown", record({ until: integer() }), "device"),
+      payload: { until: time.epoch() + 1000 },
+      place: {},
+    },
+  );
+  await w.pass(2);
+  const statusOn = (name: string) => ledgerOf(w, name).state.session(session.id)?.status;
+  expect(["phone", "aunt"].map(statusOn)).toEqual(["Cooldown", "Active"]);
+  expect(ledgerOf(w, "aunt").state.hash()).toEqual(ledgerOf(w, "phone").state.hash());
+});
+
+describe("all devices read a guardian's session in which one of them has only", () => {
+  it("declined an unknown version", async () => {
+    const w = await Scene.create(["laptop", "phone"], ["aunt"]);
+    const { agent } = w.on("laptop");
+    const { result } = consult(w, "aunt", "laptop");
+    const { session } = await w.run(agent.invitations(clinic).next());
+    await w.run(agent.host.declineVersion(session, clinic.scripts.doctor));
+    await expect(w.run(result)).rejects.toMatchObject({ reason: "Declined" });
+    await w.settle();
+    expect(marksOf(w, "phone")).toContain("marked-ward");
+  });
+
+  it("acknowledged an abort", async () => {
+    const w = await Scene.create(["laptop", "phone"], ["aunt"]);
+    const run = w.home("aunt").start(clinic, {
+      participants: { patient: "aunt", doctor: "laptop" },
+      params: { ward: "marked-ward", at: 1 },
+      actions: { patient: { Symptom: { run: () => "marked-symptom", undo: () => undefined } } },
+    });
+    await w.pass(2);
+    run.cancel();
+    await w.settle();
+    expect(marksOf(w, "phone")).toContain("marked-ward");
   });
 });
 

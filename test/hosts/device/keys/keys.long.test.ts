@@ -6,7 +6,7 @@ import { publicPackageOf } from "../../../../runtime/crypto/key-package.ts";
 import { baseElement, times } from "../../../../runtime/crypto/ristretto.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";
 import { openSessionFromWire } from "../../../../runtime/origin/new-session.ts";
-import { dueCopies, writeKeyRecords } from "../../../../runtime/session/host/encryption.ts";
+import { dueKeyRecord, writeKeyRecords } from "../../../../runtime/session/host/encryption.ts";
 import { announce } from "../../../../runtime/session/send/write.ts";
 import { contribute } from "../../../runtime/keys/generated/contribute.protocol.ts";
 import { keyless } from "../../../runtime/keys/generated/keyless.protocol.ts";
@@ -315,8 +315,8 @@ describe("a package that is not the account's current one", () => {
       const session = openSessionFromWire(spec, {});
       // A cheater's own runtime would decline too, so it only announces the session.
       const cheater = { session, device: agent.device, ledger, time: agent.time };
-      const copies = dueCopies(agent.host.options, session, [], {}) ?? expect.unreachable();
-      writeKeyRecords(cheater, await world.run(copies));
+      const record = dueKeyRecord(agent.host.options, session, [], {}) ?? expect.unreachable();
+      writeKeyRecords(cheater, await world.run(Promise.resolve(record)));
       announce(cheater);
       await world.pass(30);
       expect(ends["phone"]).toMatchObject({
