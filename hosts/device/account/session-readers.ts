@@ -127,8 +127,8 @@ export class SessionReaders implements SessionEncryption {
     const recipients = others.filter(
       (id) => isRepeated && openings.every(({ author }) => author !== id),
     );
-    const withSeals = (record: KeyRecord | undefined): Awaitable<KeyRecord> | undefined =>
-      recipients.length === 0 ? record : this.#sealed(sharing, record, recipients);
+    const withSeals = (own: KeyRecord | undefined): Awaitable<KeyRecord> | undefined =>
+      recipients.length === 0 ? own : this.#sealed(sharing, own, recipients);
     // A decline may be a veto, so it does not wait for a new data key.
     if (isDeclined || ledger.sessionKeys?.hasWrapped(session) === true)
       return withSeals(this.keep(sharing));
@@ -199,18 +199,18 @@ export class SessionReaders implements SessionEncryption {
   /** Adds a sealed copy for each recipient that has published a key. */
   async #sealed(
     { session, secret }: Sharing,
-    record: KeyRecord | undefined,
+    own: KeyRecord | undefined,
     recipients: readonly string[],
   ): Promise<KeyRecord> {
     const { device, signal } = this.#context;
-    const copies = { ...record?.copies };
+    const copies = { ...own?.copies };
     for (const id of recipients) {
       const recipient = this.#recipientKey(id);
       if (recipient !== undefined)
         copies[id] = await sealTo(this.#context, recipient, subjectOf(session.id), secret);
     }
     if (signal.aborted) throw closedError(session, device.id);
-    return { ...record, copies };
+    return { ...own, copies };
   }
 
   exposure(session: Session, from: string): string | undefined {
