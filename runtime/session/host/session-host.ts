@@ -20,7 +20,7 @@ import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { drive } from "../../task.ts";
+import { drive, isPromise } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
 import { epochsOf } from "../../time/durations.ts";
 import { anySignal } from "../../time/signals.ts";
@@ -263,7 +263,7 @@ export class SessionHost {
       return upgrades?.then(() => write(record));
     };
     const due = dueKeyRecord(this.options, session, scripts, settings);
-    return due instanceof Promise ? due.then(afterUpgrades) : afterUpgrades(due);
+    return isPromise(due) ? due.then(afterUpgrades) : afterUpgrades(due);
   }
 
   /** Like `run`, but registers the session as running, and returns a handle on it. */
