@@ -6,6 +6,7 @@
 
 export { dismissUnreadable, documents } from "./documents/adapter.ts";
 export type { DocumentsAdapter } from "./documents/adapter.ts";
+export type { TrackedRepo } from "./documents/edit-tracker.ts";
 export { encryptedStorage } from "./documents/encrypted-storage.ts";
 export type { ImportedDocuments } from "./documents/export.ts";
 export type { DocumentsStatus } from "./documents/status.ts";

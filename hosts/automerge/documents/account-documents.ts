@@ -40,7 +40,7 @@ export class AccountDocuments implements Editors {
     sync.attach(this);
   }
 
-  readonly collect: Editors["collect"] = () => this.repos.collect();
+  readonly collect: Editors["collect"] = async () => void (await this.repos.collect());
   readonly reconcile: Editors["reconcile"] = (id) => this.repos.update(id, true);
   readonly ask: Editors["ask"] = (id, changes) => this.repos.ask(id, changes);
 

@@ -28,7 +28,8 @@ import { decodeSync } from "./sync-message.ts";
 export interface DocumentsAdapter extends NetworkAdapterInterface {
   /**
    * Lets the adapter see the edits of its `Repo`, also to documents that the `Repo` then evicts. Call it right after
-   * `new Repo`. Otherwise `save` and `flush` ask about every open document, and reject if they cannot tell.
+   * `new Repo`. Otherwise `save` and `flush` ask about every open document, keep rejecting after an eviction, and miss
+   * a new document that the `Repo` has not announced.
    *
    * @throws ProtocolError `InvalidInput` if it is not the `Repo` that has this adapter
    */
@@ -56,6 +57,8 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
    * Returns one file with all documents of this device, including their history and unsent changes. It waits while the
    * device reads the relay. If `status().isCurrent` is false afterwards, the relay may have more. Like `import`, it
    * holds a few copies of the file in memory, and blocks the thread while it applies a passphrase.
+   *
+   * @throws ProtocolError as `save` does if a `Repo` withholds a change. A removed device exports what it has, and tells `onError`
    */
   readonly export: (options?: {
     readonly passphrase?: string | undefined;
@@ -194,8 +197,10 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     sync.resolveUnverified(decision === "accept");
   };
 
-  readonly export: DocumentsAdapter["export"] = (options) =>
-    exportDocuments(this.#account, options);
+  readonly export: DocumentsAdapter["export"] = async (options) => {
+    await this.#transitions;
+    return exportDocuments(this.#account, this.#peer, options);
+  };
 
   readonly import: DocumentsAdapter["import"] = (file, options) =>
     importDocuments(this.#account, file, options);
@@ -249,7 +254,8 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     if (type !== "sync" && type !== "request") return;
     this.#handover.edits?.watch(id);
     const decoded = decodeSync(data);
-    if (decoded !== undefined) return this.#account.receive(peer, id, decoded);
+    if (decoded !== undefined)
+      return this.#account.receive(peer, id, { ...decoded, isRequest: type === "request" });
     if (!this.#isUnreadableReported)
       this.#reportMisuse(
         "the Repo's sync messages have an unknown format",

@@ -22,7 +22,7 @@ interface Handle extends Pick<
   on(event: "heads-changed" | "delete", listener: () => void): unknown;
 }
 
-/** A `Repo` of any version of automerge-repo 2. */
+/** A `Repo` of any version of automerge-repo 2. @tier advanced */
 export interface TrackedRepo {
   readonly handles: Readonly<Partial<Record<string, Handle>>>;
   readonly networkSubsystem: { readonly adapters: readonly object[] };

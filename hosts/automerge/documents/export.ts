@@ -4,6 +4,7 @@
  * part is detached if the library does not know the changes that it builds on.
  */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import type { DocumentLibrary } from "../../device/documents/library.ts";
 import { partsUpTo } from "../../device/documents/part.ts";
@@ -12,6 +13,7 @@ import { stretch } from "../../device/folder/passphrase.ts";
 import type { AccountDocuments } from "./account-documents.ts";
 import { readExport, writeExport } from "./export-file.ts";
 import type { ExportedDocument, KeyForSalt } from "./export-file.ts";
+import type { RepoPeer } from "./repo-peer.ts";
 
 /** The result of `documents(home).import`. Both lists are in ascending order. @tier advanced */
 export interface ImportedDocuments {
@@ -24,14 +26,21 @@ export interface ImportedDocuments {
 /**
  * Catches up with the relay and the `Repo`s, and returns an export file of all documents that are
  * neither removed nor empty.
+ * @param own the calling adapter's latest connection
  */
 export async function exportDocuments(
   account: AccountDocuments,
+  own: RepoPeer | undefined,
   options: unknown,
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { open, sync } = account;
   const keyFor = keyOf(open, passphraseIn(open, options));
-  await catchUp(account);
+  const withheld = await catchUp(account, own);
+  if (withheld !== undefined) {
+    // The file is a removed device's only way to pass on its changes.
+    if (open.standing().membership !== "removed") throw withheld;
+    open.options.onError(withheld);
+  }
   const documents = [...sync.library.documents]
     .filter(
       ([, { isRemoved, parts, detached }]) => !isRemoved && parts.length + detached.length > 0,
@@ -71,9 +80,12 @@ export async function importDocuments(
 
 /**
  * Pulls the latest changes from the relay and the `Repo`s into the local library, as far as they
- * respond.
+ * respond. Returns an error if a `Repo` may have withheld a change.
  */
-async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
+async function catchUp(
+  { open, repos, sync }: AccountDocuments,
+  own?: RepoPeer,
+): Promise<ProtocolError | undefined> {
   open.requireOpen();
   // A guardian is a member that only holds recovery shares, and does not sync documents.
   if (open.standing().membership === "guardian")
@@ -85,9 +97,10 @@ async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
   // Do not wait for `isCurrent`, which can depend on the user's decision or on a device that is
   // offline.
   await sync.whileProgressing(() => sync.hasRead && !sync.keys.isAwaited, { signal: open.closing });
-  await repos.collect();
+  const withheld = await repos.collect(own);
   open.requireOpen();
   sync.stepNow();
+  return withheld;
 }
 
 /**

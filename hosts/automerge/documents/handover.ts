@@ -17,6 +17,8 @@ interface Connection {
   readonly isClosed: boolean;
   readonly port: Pick<PacedPort, "drained" | "isBehind">;
   hasOpened(id: string): boolean;
+  isRequesting(id: string): boolean;
+  isRemoved(id: string): boolean;
   /** Asks for the document's changes that the library lacks. */
   requestChanges(id: string): void;
   /** Asks for the document's heads, even if they have not changed. */
@@ -32,8 +34,6 @@ export class Handover {
   edits: EditTracker | undefined;
   readonly #open: DeviceContext;
   readonly #documents = new OpenDocuments();
-  /** The latest reload that a `save` or `flush` has reported. */
-  #reported: OpenDocuments["reloaded"];
 
   constructor(open: DeviceContext) {
     this.#open = open;
@@ -59,6 +59,14 @@ export class Handover {
     this.#documents.forget(id);
   }
 
+  /**
+   * Call it before sending a document's heads unasked. An untracked `Repo` that has evicted the
+   * document would load it from its storage, adopt those heads, and look as if it had lost nothing.
+   */
+  beforePush(connection: Connection, id: string): void {
+    if (this.edits === undefined && this.#documents.noteProbe(id)) connection.probe(id);
+  }
+
   /** Asks a tracked `Repo` for its edits now, instead of after its usual delay, and returns them. */
   poll(connection: Connection): readonly Edit[] {
     const { edits } = this;
@@ -77,15 +85,10 @@ export class Handover {
   /**
    * Collects the changes that the `Repo` has made so far, and returns an error if the library may
    * lack one.
-   * @param isReported true if the application gets that error, which it does only once for a reload
    */
-  collect(
-    connection: Connection,
-    deadline: Deadline,
-    isReported: boolean,
-  ): Promise<ProtocolError | undefined> {
+  collect(connection: Connection, deadline: Deadline): Promise<ProtocolError | undefined> {
     return this.edits === undefined
-      ? this.#collectOpen(connection, deadline, isReported)
+      ? this.#collectOpen(connection, deadline)
       : this.#collectEdits(this.edits, connection, deadline);
   }
 
@@ -110,28 +113,25 @@ export class Handover {
   async #collectOpen(
     connection: Connection,
     deadline: Deadline,
-    isReported: boolean,
   ): Promise<ProtocolError | undefined> {
     const documents = this.#documents;
-    const reportedBefore = this.#reported;
     await connection.port.drained();
     if (connection.isClosed) return this.#disconnected("may have unsaved changes");
-    for (const id of documents.expectAnswers()) connection.probe(id);
+    const ids = documents.expectAnswers((id) => connection.isRequesting(id));
+    for (const id of ids) connection.probe(id);
     const isAnswered = (id: string): boolean => !documents.isAwaited(id);
     const wait = { connection, changes: documents.changes, deadline };
     const firstLate = async (): Promise<string | undefined> =>
       (await unanswered(documents.withAnswer("awaited"), isAnswered, wait))[0];
     // The second round is for the documents that a slow `Repo` has announced during the first.
     const late = (await firstLate()) ?? (await firstLate());
-    const { reloaded } = documents;
-    if (reloaded !== undefined && reloaded !== reportedBefore) {
-      if (isReported) this.#reported = reloaded;
+    const dropped = documents.dropped.find((id) => !connection.isRemoved(id));
+    if (dropped !== undefined)
       return this.#open.error(
         "InvalidState",
-        `the Repo has dropped automerge:${reloaded.id} from memory, so its latest changes may be lost`,
-        `${TRACK}, which saves them`,
+        `the Repo has dropped automerge:${dropped} from memory, so its latest changes may be lost`,
+        `${TRACK}, which saves such changes. Until then, every call fails`,
       );
-    }
     const [refused] = documents.withAnswer("refused");
     if (refused !== undefined) return this.#refused(refused);
     return late === undefined ? undefined : this.#late(late);
@@ -155,11 +155,13 @@ export class Handover {
   }
 
   #late(id: string): ProtocolError {
-    const todo = "Try again, and check that its shareConfig and storage answer promptly";
+    const check = "and check that its shareConfig and storage answer promptly";
     return this.#open.error(
       "Timeout",
       `the Repo has not handed over its changes to automerge:${id} in time`,
-      this.edits === undefined ? `${todo}. ${TRACK} if it unloads documents` : todo,
+      this.edits === undefined
+        ? `${TRACK} if it unloads documents, since every call fails until then. Otherwise try again, ${check}`
+        : `Try again, ${check}`,
     );
   }
 }

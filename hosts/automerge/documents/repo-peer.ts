@@ -15,6 +15,7 @@ import type { Part } from "../../device/documents/part.ts";
 import type { Handover } from "./handover.ts";
 import type { PacedPort } from "./paced-port.ts";
 import {
+  PROBE,
   countChanges,
   encodeProbe,
   encodeSnapshotRequest,
@@ -85,6 +86,14 @@ export class RepoPeer {
     return this.#sessions.has(id);
   }
 
+  isRequesting(id: string): boolean {
+    return this.#requests.has(id);
+  }
+
+  isRemoved(id: string): boolean {
+    return this.#library.documents.get(id)?.isRemoved === true;
+  }
+
   /** Returns the documents that the `Repo` is waiting for, each with the epoch of its request. */
   requests(): readonly (readonly [id: string, epoch: number])[] {
     return [...this.#requests];
@@ -109,6 +118,9 @@ export class RepoPeer {
     if (history?.knows(message.heads) === true) {
       state.heads = message.heads;
       history.noteAncestors(state.asked.filter((hash) => message.shared.includes(hash)));
+      // The answer to a probe is no stall if the library's heads are already on their way.
+      const isClaimed = state.claimed === headsToClaim(history, state).join();
+      if (isClaimed && message.needs.includes(PROBE) && !isInSync(history, state, message)) return;
     }
     if (history !== undefined && isInSync(history, state, message)) {
       this.#handleInSync(id, history, state, message);
@@ -147,6 +159,7 @@ export class RepoPeer {
     for (const part of partsUpTo(history.parts, state.heads)) state.delivered.add(part);
     if (undeliveredParts(history, state).length === 0) return;
     state.stalls = 0;
+    this.handover.beforePush(this, id);
     this.#send(id, state);
   }
 
@@ -157,6 +170,7 @@ export class RepoPeer {
   ask(id: string, changes: readonly string[]): void {
     const state = this.#syncState(id);
     state.asked = [...state.asked, ...changes];
+    this.handover.beforePush(this, id);
     this.#send(id, state, changes);
   }
 
@@ -166,8 +180,10 @@ export class RepoPeer {
   }
 
   probe(id: string): void {
-    if (this.#library.documents.get(id)?.isRemoved === true) this.handover.forget(id);
-    else this.port.sync(id, encodeProbe());
+    if (this.isRemoved(id)) return this.handover.forget(id);
+    // Only a `Repo` that has dropped the requested document replies to this.
+    if (this.isRequesting(id)) this.port.sync(id, encodeSync([], []));
+    this.port.sync(id, encodeProbe());
   }
 
   #noteMessage(id: string, state: SyncState, message: SyncMessage): void {

@@ -103,24 +103,22 @@ export class Repos {
   /**
    * Moves the changes that the `Repo`s have made so far to the library, the device's own copy of
    * its documents, as far as they respond. It waits briefly for a `Repo` that has not connected.
+   * Returns an error if the library may lack a change.
+   * @param own the caller's latest connection, which counts even if it has closed
    */
-  async collect(): Promise<void> {
+  async collect(own?: RepoPeer): Promise<ProtocolError | undefined> {
     const deadline = { time: this.#open.clock, epoch: this.#epochAfterMs(CONNECT_WAIT_MS) };
     await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline });
-    await this.#collectFrom([...this.#peers]);
+    return this.#collectFrom([...this.#peers], own);
   }
 
-  /**
-   * Like `collect`, but returns an error if the library may lack a change.
-   * @param own the caller's latest connection, which counts even if it has closed
-   * @param signal ends the wait for a `Repo` that has not connected
-   */
+  /** Like `collect`, but waits for a `Repo` that has not connected until `signal` fires. */
   async collectAll(
     own: RepoPeer | undefined,
     signal: AbortSignal,
   ): Promise<ProtocolError | undefined> {
     await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, signal });
-    return this.#collectFrom([...new Set([...(own ? [own] : []), ...this.#peers])], { own });
+    return this.#collectFrom([...this.#peers], own);
   }
 
   /**
@@ -192,10 +190,9 @@ export class Repos {
     return (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
   }
 
-  /** @param caller the `save` or `flush` that gets the error, if any */
   async #collectFrom(
     peers: readonly RepoPeer[],
-    caller?: { readonly own: RepoPeer | undefined },
+    own?: RepoPeer,
   ): Promise<ProtocolError | undefined> {
     const { clock } = this.#open;
     const end = this.#epochAfterMs(POLICY_WAIT_MS);
@@ -205,9 +202,9 @@ export class Repos {
       epoch: this.#epochAfterMs(ANSWER_WAIT_MS),
     });
     const errors = await Promise.all(
-      peers
-        .filter((peer) => peer === caller?.own || !peer.isClosed)
-        .map((peer) => peer.handover.collect(peer, deadline, caller !== undefined)),
+      [...new Set([...(own ? [own] : []), ...peers])]
+        .filter((peer) => peer === own || !peer.isClosed)
+        .map((peer) => peer.handover.collect(peer, deadline)),
     );
     return errors.find((error) => error !== undefined);
   }

@@ -17,6 +17,8 @@ export interface SyncMessage {
   readonly isFromStart: boolean;
   /** The changes or saved documents that the message carries, in Automerge's binary format. */
   readonly chunks: readonly Uint8Array[];
+  /** True if the `Repo` has sent it with the type `request`. */
+  readonly isRequest?: boolean;
 }
 
 /** The first byte of a sync message of version 1. `V2` is that of version 2. */

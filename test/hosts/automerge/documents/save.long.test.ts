@@ -1,4 +1,4 @@
-import { Repo } from "@automerge/automerge-repo";
+import { Repo, generateAutomergeUrl } from "@automerge/automerge-repo";
 import type { DocHandle, RepoConfig } from "@automerge/automerge-repo";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
@@ -88,10 +88,13 @@ describe.each([false, true])("with storage: %s", (hasStorage) => {
   });
 
   it.each(Object.entries(DROPS))("without track, save rejects after %s", async (_, drop) => {
-    const { repo, note, edit, save } = await withNote(false, config());
+    const { network, repo, note, edit, save } = await withNote(false, config());
     edit();
     await drop(repo, note);
-    await expect(save()).rejects.toThrow("network.track(repo)");
+    for (const _ of [1, 2])
+      await expect(save()).rejects.toThrow(/\. Call network.track.*every call/s);
+    network.track(repo);
+    await save();
   });
 
   it("an evicted edit is merged with those to the reloaded document", async () => {
@@ -103,7 +106,7 @@ describe.each([false, true])("with storage: %s", (hasStorage) => {
   });
 
   it.each([false, true])(
-    "without track, an eviction fails the saves under way and no later one (found again: %s)",
+    "without track, an eviction fails every save until the document is removed (found again: %s)",
     async (isFound) => {
       const { world, network, repo, note, edit, find, save } = await withNote(false, config());
       edit();
@@ -111,11 +114,79 @@ describe.each([false, true])("with storage: %s", (hasStorage) => {
       if (isFound) await find(note.url);
       const saves = await world.run(Promise.allSettled([network.save(), network.save()]));
       expect(saves).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
-      await save();
       await world.settle();
+      await expect(save()).rejects.toThrow(`dropped ${note.url}`);
+      network.remove(note.url);
       await save();
     },
   );
+
+  it.each([false, true])(
+    "without track, save rejects for a new document whose only message is empty (answered: %s)",
+    async (isAnswered) => {
+      const { world, network, repo, save } = await withNote(false, config());
+      if (!isAnswered) world.offline("laptop");
+      await world.settle();
+      const send = vi.spyOn(network, "send");
+      const { url, documentId } = repo.create({ b: 2 });
+      await Promise.resolve();
+      await repo.removeFromCache(documentId);
+      if (isAnswered) await world.pass(10);
+      await expect(save()).rejects.toThrow(`dropped ${url}`);
+      expect(send.mock.calls[0]?.[0]).toMatchObject({ type: "request", documentId });
+    },
+  );
+
+  it("without track, save resolves around a find of a document that has yet to arrive", async () => {
+    const { world, repo, phone, save } = await withNote(false, config());
+    world.offline("laptop");
+    const url = await phone.create({ b: 2 });
+    const missing = generateAutomergeUrl();
+    const finds = Promise.allSettled([repo.find(url), repo.find(missing)]);
+    for (const _ of [1, 2]) await save();
+    expect(await world.run(finds)).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
+    await save();
+    repo.networkSubsystem.disconnect();
+    repo.networkSubsystem.reconnect();
+    await save();
+    await world.pass(10);
+    repo.delete(missing);
+    world.online("laptop");
+    await world.pass(60);
+    await save();
+    expect((await world.run(repo.find(url))).doc()).toEqual({ b: 2 });
+  });
+});
+
+it("without track, another Repo's save does not use up the rejection for an eviction", async () => {
+  const { repo, note, edit, other, save } = await withNote(false);
+  edit();
+  await repo.removeFromCache(note.documentId);
+  await expect(other.flush()).rejects.toThrow("dropped");
+  await expect(save()).rejects.toThrow("dropped");
+});
+
+it("without track, another device's change does not hide an eviction", async () => {
+  const storage = new MemoryStorage();
+  const { world, repo, note, edit, phone, save } = await withNote(false, { storage });
+  await world.settle();
+  edit();
+  await repo.removeFromCache(note.documentId);
+  await phone.edit(note.url, { b: 2 });
+  await world.settle();
+  await expect(save()).rejects.toThrow("dropped");
+});
+
+it("export rejects while a Repo withholds an edit, except on a removed device", async () => {
+  const { world, network, repo, note, phone, edit } = await withNote(true);
+  repo.shareConfig.access = async () => false;
+  edit();
+  await expect(world.run(network.export())).rejects.toThrow("denies access");
+  await world.run(world.home("phone").removeDevice("laptop"));
+  await world.settle();
+  const file = await world.run(network.export());
+  expect(world.device("laptop").errors.map(String).join()).toContain("denies access");
+  expect((await world.run(phone.network.import(file))).imported).toEqual([note.url]);
 });
 
 it("an evicted edit is sent without a call, also by a Repo that was disconnected", async () => {
