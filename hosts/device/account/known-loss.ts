@@ -27,6 +27,8 @@ export function isPending({ isWithdrawn, isRefused, reportedAt }: Loss, now: num
 }
 
 export interface KnownLoss {
+  /** The ids of the lost devices. */
+  readonly lost: readonly string[];
   readonly waitingFor: readonly string[];
   /** What ends the wait. */
   readonly error: string;
@@ -37,10 +39,24 @@ export interface KnownLoss {
 /** A device does not count a report that names itself, which a thief may have made. */
 export function knownLoss(context: KeyContext, outcomes: RecoveryOutcomes): KnownLoss | undefined {
   if (context.standing().membership !== "voter") return undefined;
-  if (outcomes.unfollowedRemoval() === undefined) return reported(context) ?? proposed(context);
+  const [first] = knownLosses(context, outcomes);
+  return first;
+}
+
+/** Returns the ids of all members that this device, or this guardian, knows to be lost. */
+export function lostIds(context: KeyContext, outcomes: RecoveryOutcomes): readonly string[] {
+  return [...knownLosses(context, outcomes)].flatMap(({ lost }) => lost);
+}
+
+function* knownLosses(context: KeyContext, outcomes: RecoveryOutcomes): Generator<KnownLoss, void> {
   const error =
     "A recovery has removed a device that has the data key. Accept or refuse the recovery in policy.recovery.isWanted";
-  return { waitingFor: [context.device.id], error, until: Infinity };
+  for (const { params } of outcomes.unfollowed()) {
+    const lost = params.remove.map(({ device }) => device);
+    yield { lost, waitingFor: [context.device.id], error, until: Infinity };
+  }
+  yield* reported(context);
+  yield* proposed(context);
 }
 
 /**
@@ -73,20 +89,19 @@ export async function untilNoLoss(
 }
 
 /** Looks for the report by which two devices of three remove the third. */
-function reported({ ledger, device, time }: KeyContext): KnownLoss | undefined {
+function* reported({ ledger, device, time }: KeyContext): Generator<KnownLoss, void> {
   for (const loss of lossesIn(ledger).filter(({ lost }) => lost !== device.id)) {
     const { lost, reporter, witness, witnessed, outcome } = loss;
-    const error = reportedError([lost]);
-    if (outcome !== undefined) return { waitingFor: [], error, until: Infinity };
-    if (!isPending(loss, time.epoch())) continue;
+    const named = { lost: [lost], error: reportedError([lost]) };
     const until = loss.reportedAt + REPORT_LIFETIME;
-    return { waitingFor: [witnessed === undefined ? witness : reporter], error, until };
+    if (outcome !== undefined) yield { ...named, waitingFor: [], until: Infinity };
+    else if (isPending(loss, time.epoch()))
+      yield { ...named, waitingFor: [witnessed === undefined ? witness : reporter], until };
   }
-  return undefined;
 }
 
 /** Looks for a proposal of `lost`, which ends with its call. The removals of a key change resume, and their device is not lost. */
-function proposed(context: KeyContext): KnownLoss | undefined {
+function* proposed(context: KeyContext): Generator<KnownLoss, void> {
   const { ledger, device, time } = context;
   for (const { event, proposal } of stillOpen(ledger, proposalEventsIn(ledger), time.epoch())) {
     const lost = idsOf(proposal.removed.filter(({ kind }) => kind === "device"));
@@ -102,9 +117,8 @@ function proposed(context: KeyContext): KnownLoss | undefined {
     const waitingFor = idsOf(proposal.next.voters).filter(
       (id) => silent.includes(id) || !onlineMembers(context).includes(id),
     );
-    return { waitingFor, error: reportedError(lost), until: expiry.at };
+    yield { lost, waitingFor, error: reportedError(lost), until: expiry.at };
   }
-  return undefined;
 }
 
 function reportedError(lost: readonly string[]): string {

@@ -13,7 +13,7 @@ export interface HandleOptions {
   /**
    * The kinds of player that may take part, besides the account's own devices. A new session with any other is declined
    * before the handler is called. A guardian has no devices in the account, so it needs `"device"` to answer the owner's.
-   * `"unknown"` is a removed device, or the new device of a recovery that has not succeeded yet.
+   * `"unknown"` is a removed device, one that is known to be lost, or the new device of a recovery that has not succeeded yet.
    */
   readonly with?: readonly ("contact" | "guardian" | "device" | "unknown")[] | undefined;
 }
@@ -25,13 +25,13 @@ const DESCRIPTIONS: Readonly<Record<OtherKind, string>> = {
   contact: "a contact",
   guardian: "a guardian",
   device: "a device of the guarded account",
-  unknown: "a device that is not a member of the account",
+  unknown: "a device that is lost, or is not a member of the account",
 };
 
-/** Checks whether a player belongs to this device's user. A guardian's account is someone else's. */
+/** Checks whether a player belongs to this device's user. A guardian's account is someone else's, also after its removal. */
 export function isOwn({ kind }: Player, { ledger, device }: DeviceAgent): boolean {
   if (kind === "self") return true;
-  return kind === "device" && ledger.state.member(device.id)?.kind !== "guardian";
+  return kind === "device" && ledger.state.member(device.id)?.kind === "device";
 }
 
 export class Audience {

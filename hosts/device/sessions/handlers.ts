@@ -135,7 +135,7 @@ export class Handlers {
         onError: open.options.onError,
         attempt: async (join) => {
           if (!hasJoined(agent, invitation)) {
-            const players = await everyoneIn(invitation, agent, signal);
+            const players = await everyoneIn(invitation, agent, open, signal);
             if (signal.aborted || agent.host.playing.has(invitation.session.id)) return;
             const refusal = audience.refusal(players, agent);
             if (refusal !== undefined) return agent.decline(invitation, refusal);
@@ -191,7 +191,8 @@ export class Handlers {
     invitation: Invitation<unknown, Participants, unknown, unknown> & FromContact,
   ): boolean {
     const { session, from, protocol, outdated } = invitation;
-    if (outdated === true || isOwn(describePlayer(from, agent, invitation), agent)) return false;
+    if (outdated === true || isOwn(describePlayer(from, agent, invitation, this.#open), agent))
+      return false;
     if (!hasUncheckedParams(current, protocol, sentParams(session))) return false;
     agent.decline(invitation, "its version of the protocol has no schema for the params");
     if (this.#reportedVersions.has(protocol.digest)) return true;
@@ -240,7 +241,7 @@ export class Handlers {
       if (roleWithoutCode !== undefined && resumed !== true)
         return agent.decline(invitation, `it has no actions for the role ${roleWithoutCode}`);
       const players = playersOf(session.participants, (id) =>
-        describePlayer(id, agent, invitation),
+        describePlayer(id, agent, invitation, this.#open),
       );
       const asked = await askUntilEnd(agent, invitation, signal, (asking) =>
         handler(loggable({ ...invitation, players }), asking),

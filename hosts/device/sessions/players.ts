@@ -3,16 +3,18 @@ import type { Participants } from "../../../dsl/model/role.ts";
 import type { DeviceAgent, Session } from "../../../runtime/index.ts";
 import { epochsIn } from "../../../runtime/time/durations.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { lostIds } from "../account/known-loss.ts";
 import { idsOf } from "../account/sharing.ts";
 import type { Contact, FromContact } from "../contacts/card.ts";
+import type { DeviceContext } from "../context/device-context.ts";
 
 /** The time by which a session may overtake the votes that have admitted one of its players. */
 const ADMISSION_SECONDS = 10;
 
 /**
  * The device that plays a role: this device (`self`), another `device` or a `guardian` of its
- * account, a `contact`, or a name that this device does not know as a member (`unknown`). `id` is
- * its name in `session.participants`.
+ * account, a `contact`, or a name that this device does not know as a member, or knows to be lost (`unknown`).
+ * `id` is its name in `session.participants`.
  */
 export type Player =
   | {
@@ -50,6 +52,7 @@ export function describePlayer(
   id: string,
   { device, ledger }: DeviceAgent,
   { contacts }: FromContact,
+  { account }: DeviceContext,
 ): Player {
   if (id === device.id) return { kind: "self", id };
   if (contacts !== undefined) {
@@ -58,7 +61,9 @@ export function describePlayer(
   }
   if (ledger.state.member(id)?.kind === "guardian") return { kind: "guardian", id };
   // Guardians list the new device of a recovery before anybody could veto it, but it has no vote.
-  return { kind: idsOf(ledger.state.constitution.voters).includes(id) ? "device" : "unknown", id };
+  const isVoter = idsOf(ledger.state.constitution.voters).includes(id);
+  const isTrusted = isVoter && !lostIds(account, account.recovering.outcomes).includes(id);
+  return { kind: isTrusted ? "device" : "unknown", id };
 }
 
 /**
@@ -68,6 +73,7 @@ export function describePlayer(
 export async function everyoneIn(
   invitation: FromContact & { readonly from: string; readonly session: Session },
   agent: DeviceAgent,
+  open: DeviceContext,
   signal: AbortSignal,
 ): Promise<readonly Player[]> {
   const { from, session, contacts } = invitation;
@@ -81,5 +87,5 @@ export async function everyoneIn(
       deadline: { time, epoch: time.epoch() + epochsIn(ADMISSION_SECONDS, time) },
       signal,
     });
-  return ids.map((id) => describePlayer(id, agent, invitation));
+  return ids.map((id) => describePlayer(id, agent, invitation, open));
 }

@@ -166,10 +166,16 @@ export class RecoveryOutcomes {
    * are ignored.
    */
   unfollowedRemoval(): "pending" | "diverged" | undefined {
+    const [attempt] = this.unfollowed();
+    return attempt && (this.#outcomes.get(attempt.id) === "diverged" ? "diverged" : "pending");
+  }
+
+  /** Returns the recoveries that count for `unfollowedRemoval`. */
+  unfollowed(): readonly RecoveryAttempt[] {
     const { recoveries, ledger } = this.#context;
-    const attempt = recoveries.sessions
+    return recoveries.sessions
       .all()
-      .find(
+      .filter(
         (one) =>
           this.#outcomes.get(one.id) !== "refused" &&
           !this.#hasNothingToAdopt(one) &&
@@ -177,7 +183,6 @@ export class RecoveryOutcomes {
           recoveries.isAuthentic(one) &&
           this.#endorsedBase(one) !== undefined,
       );
-    return attempt && (this.#outcomes.get(attempt.id) === "diverged" ? "diverged" : "pending");
   }
 
   /**

@@ -128,6 +128,61 @@ describe("with", () => {
     expect(await answered(world, "aunt", ["new"])).toEqual(["new"]);
   });
 
+  it.each([
+    ["a report", ["laptop", "phone", "tablet"]],
+    ["a proposal", ["laptop", "phone", "tablet", "desk"]],
+  ])("is needed for a device that %s calls lost", async (_, names) => {
+    const world = new World();
+    const laptop = await world.account(names);
+    world
+      .home("tablet")
+      .start(greeting, { participants: { a: "tablet", b: "laptop" }, pace: 1000 });
+    await world.settle();
+    await world.close(...names.slice(1));
+    laptop.lost("tablet").catch(() => undefined);
+    await world.pass(30);
+    const handler = vi.fn<() => object>(() => ({}));
+    laptop.handle(greeting, handler);
+    await world.pass(30);
+    expect(handler).not.toHaveBeenCalled();
+    expect(world.errors).toContainEqual(expect.stringContaining('{ with: ["unknown"] }'));
+  });
+
+  it("is needed for a device that a recovery has removed, before this one adopts that", async () => {
+    const world = new World();
+    const phone = await world.account(["phone", "laptop"], ["aunt"]);
+    await world.run(phone.makeKey("dkd", { members: ["phone", "laptop"], threshold: 2 }));
+    await world.run(phone.entrust("dkd", { members: ["aunt"], threshold: 1 }));
+    await world.settle();
+    phone.start(greeting, { participants: { a: "phone", b: "laptop" }, pace: 1_000_000 });
+    await world.settle();
+    await world.close("phone", "laptop");
+    const { recovered } = await world.recover("aunt", "new", ["phone"]);
+    await expect(world.run(recovered)).rejects.toThrow("still waits for laptop");
+    world.device("laptop").policy = { recovery: () => new Promise<boolean>(() => undefined) };
+    const laptop = await world.open("laptop");
+    await world.pass(60);
+    const handler = vi.fn<() => object>(() => ({}));
+    laptop.handle(greeting, handler);
+    await world.pass(30);
+    expect(handler).not.toHaveBeenCalled();
+    expect(world.errors).toContainEqual(expect.stringContaining('{ with: ["unknown"] }'));
+  });
+
+  it("is needed for the owner's devices on a removed guardian", async () => {
+    const world = new World();
+    const laptop = await world.account(["laptop"], ["aunt"]);
+    laptop.start(greeting, { participants: { a: "laptop", b: "aunt" }, pace: 1000 });
+    await world.settle();
+    await world.run(laptop.removeDevice("aunt"));
+    await world.settle();
+    const handler = vi.fn<() => object>(() => ({}));
+    world.home("aunt").handle(greeting, handler);
+    await world.settle();
+    expect(handler).not.toHaveBeenCalled();
+    expect(world.errors).toContainEqual(expect.stringContaining('{ with: ["device"] }'));
+  });
+
   it("is not needed to resume a session", async () => {
     const shop = await Shop.create("contacts");
     const { world } = shop;
