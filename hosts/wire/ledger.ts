@@ -201,7 +201,7 @@ export function firstBatch(
  * Returns the session that an event opens, unless it is a nested session or the event is no
  * opening.
  */
-function rootOpenedBy(event: SignedEvent): OpenedSession | undefined {
+export function rootOpenedBy(event: SignedEvent): OpenedSession | undefined {
   const record = event.step === openedStep ? readRecord(event) : undefined;
   return record?.kind === "opened" && record.origin.kind === "opened" ? record.session : undefined;
 }

@@ -4,9 +4,11 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { RESTORED } from "../../../runtime/session/journal/secret.ts";
+import { rootOpenedBy } from "../../wire/ledger.ts";
 import type { ContactsContext } from "./context.ts";
 import { LateAnswers } from "./late-answers.ts";
 import { charterIn, eventsIn, readMessage, requestIn } from "./messages.ts";
@@ -27,6 +29,8 @@ interface SessionsOptions extends ContactsContext {
   readonly requests: KeptMessages;
   /** Receives the error for an invalid inbox message, which is then dropped. */
   readonly onRefusal: ((error: unknown) => void) | undefined;
+  /** Receives the second of an event whose loss proves that this device was restored from a backup. */
+  readonly onForgotten: (signedAt: number) => void;
   /**
    * Offers a session to the application's handlers: when its invitation arrives, and again when it
    * has side effects to undo.
@@ -172,13 +176,21 @@ export class Sessions {
     // anew.
     if (stored === undefined) return this.#options.files.has("open", message.tag);
     const events = eventsIn(message, stored.charter);
-    // An event that this device signed but does not have shows that it was restored from a backup.
-    if (events.some((event) => stored.hasForgotten(event)))
-      this.open.get(stored.tag)?.abandon(RESTORED);
+    const session = this.open.get(stored.tag);
+    // An archived session proves nothing, since its file may have been damaged.
+    if (session !== undefined && this.#hasForgotten(stored, events)) session.abandon(RESTORED);
     stored.receive(events);
     this.#answerRequest(message, stored);
     if (this.open.get(stored.tag)?.isUnsolicited === true) this.#archiveExcessInvitations();
     return true;
+  }
+
+  /** Checks for an event that this device has signed and lacks, and reports the restore that it proves. */
+  #hasForgotten(stored: StoredPartyLedger, events: readonly SignedEvent[]): boolean {
+    const forgotten = events.filter((event) => stored.hasForgotten(event));
+    const lost = forgotten.filter((event) => !stored.mayHaveDropped(event));
+    if (lost.length > 0) this.#options.onForgotten(Math.max(...lost.map(({ epoch }) => epoch)));
+    return forgotten.length > 0;
   }
 
   /**
@@ -219,7 +231,8 @@ export class Sessions {
     // The first event must belong to this session and come from its starter, whose card is first.
     const [starter] = stored.cards;
     if (opening?.session !== charter.session || opening.author !== starter?.id) return;
-    if (!mayBeStarter(starter.key, opening)) return;
+    // A nested session has no file of its own, so this device's events in it would look forgotten.
+    if (rootOpenedBy(opening) === undefined || !mayBeStarter(starter.key, opening)) return;
     if (
       !stored.cards.some(
         ({ id, key }) => id === device.id && equalBytes(key, device.signing.publicKey),
@@ -228,7 +241,7 @@ export class Sessions {
       return;
     // This device took part before it was restored from a backup, so joining could sign a step
     // twice.
-    if (events.some((event) => stored.hasForgotten(event))) return;
+    if (this.#hasForgotten(stored, events)) return;
     stored.receive([opening]);
     // Ignore the invitation if the ledger has refused the opening event.
     if (stored.party.session === undefined) return;

@@ -5,7 +5,8 @@
  */
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { readRecord, recordStep } from "../../../runtime/event/record.ts";
+import { openedStep, readRecord, recordStep } from "../../../runtime/event/record.ts";
+import type { OpenedSession } from "../../../runtime/event/session.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { PartyLedger } from "../../wire/ledger.ts";
 import { contactOf, parseCard } from "./card.ts";
@@ -94,19 +95,29 @@ export class StoredPartyLedger {
   }
 
   /**
-   * Returns true if this device signed the event but does not have it, which means that the device
-   * was restored from a backup.
+   * Returns true if this device signed the event but does not have it. Unless it may have dropped
+   * the event, the device was restored from a backup.
    */
   hasForgotten(event: SignedEvent): boolean {
     const { id, signing } = this.#context.device;
     if (event.author !== id || this.party.knows(event)) return false;
-    const record = readRecord(event);
-    const opened =
-      record.kind === "opened" ? record.session : sessionOn(this.party.ledger, event.session);
     // Check that the event belongs to this session or one of its loop segments, since a party could
     // also replay this device's events from other sessions.
-    const isOwn = [event.session, opened?.segment?.of].includes(this.charter.session);
+    const isOwn = [event.session, this.#segmentOf(event)?.of].includes(this.charter.session);
     return isOwn && isSignedBy(event, signing.publicKey);
+  }
+
+  /**
+   * Returns true if the event's segment may have been dropped too long ago to be remembered. A
+   * loop's latest segment is never dropped.
+   */
+  mayHaveDropped(event: SignedEvent): boolean {
+    const segment = this.#segmentOf(event);
+    if (segment === undefined || this.party.dropped === undefined) return false;
+    return this.party.events.some((each) => {
+      const other = each.step === openedStep ? this.#segmentOf(each) : undefined;
+      return other?.loop === segment.loop && other.index > segment.index;
+    });
   }
 
   /**
@@ -126,6 +137,13 @@ export class StoredPartyLedger {
   archive(): void {
     this.#shelf = "archive";
     this.#store([]);
+  }
+
+  #segmentOf(event: SignedEvent): OpenedSession["segment"] {
+    const record = readRecord(event);
+    const opened =
+      record.kind === "opened" ? record.session : sessionOn(this.party.ledger, event.session);
+    return opened?.segment;
   }
 
   #store(added: readonly SignedEvent[]): void {

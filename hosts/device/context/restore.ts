@@ -1,7 +1,8 @@
 /**
  * Recognises that a device runs from a backup, and keeps it read-only until it has caught up. The
  * folder's *stamp* reveals a restore at once: it records a marker file's change time, which no copy
- * preserves. Any other restore shows when a peer sends an event that this device signed and lacks.
+ * preserves. Any other restore shows when a member or a contact sends an event that this device
+ * signed and lacks.
  *
  * The owner then suspends the account, `sessions/contacts.ts` abandons the sessions with contacts,
  * and `disk/last-restore.ts` erases the single-use secrets and the seeds of the sessions' roles.
@@ -10,6 +11,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
+import { inSeconds } from "../../wire/seconds.ts";
 import { voterIds } from "../account/calls.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
 import type { LocalRecords } from "../account/standing.ts";
@@ -43,7 +45,7 @@ export class Restore {
       stampFolder(options, storage.disk.files);
     } else if (storage.saved().place === undefined) {
       // Without a relay, there is nothing to catch up with.
-      storage.lastRestore.begin();
+      this.#record();
       afterRestoring(open);
       storage.lastRestore.finish();
       stampFolder(options, storage.disk.files);
@@ -65,12 +67,17 @@ export class Restore {
 
   /** The ledger calls this with each new event from a peer. */
   onReceive(event: SignedEvent): void {
-    const open = this.#open;
-    if (this.#catchUp !== undefined) return this.#catchUp.received(event);
-    if (event.author !== open.device.id) return;
-    // The event is stored even while the device closes, and would then prove nothing at the next start.
-    if (open.isClosed) return open.reporting(() => open.storage.lastRestore.begin());
-    this.#listener.onRecognised(this.#begin().restoring.error);
+    if (this.#catchUp !== undefined) this.#catchUp.received(event);
+    else if (event.author === this.#open.device.id) this.#recognise();
+  }
+
+  /**
+   * A contact has sent an event that this device signed in that second, and has lost. The device
+   * never takes such an event back, so the contact can send it again after the restore.
+   */
+  onForgotten(signedAt: number): void {
+    if (this.#catchUp === undefined && !this.#open.storage.lastRestore.explains(signedAt))
+      this.#recognise(signedAt);
   }
 
   /** Another copy of this device is running, so a restored one must stay read-only for now. */
@@ -89,7 +96,19 @@ export class Restore {
     }
   }
 
-  #begin(): CatchUp {
+  #recognise(signedAt?: number): void {
+    // The event is taken even while the device closes, and would then prove nothing at the next start.
+    if (this.#open.isClosed) return this.#open.reporting(() => this.#record(signedAt));
+    this.#listener.onRecognised(this.#begin(signedAt).restoring.error);
+  }
+
+  /** @param signedAt the second of a lost event, which a restored clock may not have reached */
+  #record(signedAt = 0): void {
+    const { storage, time } = this.#open;
+    storage.lastRestore.begin(Math.max(inSeconds(time).epoch(), signedAt));
+  }
+
+  #begin(signedAt?: number): CatchUp {
     const open = this.#open;
     const { options, storage } = open;
     const catchUp = new CatchUp({
@@ -102,7 +121,7 @@ export class Restore {
     });
     this.#state = { kind: "catching-up", catchUp };
     open.reporting(() => voidStamp(options, storage.disk.files));
-    open.reporting(() => storage.lastRestore.begin());
+    open.reporting(() => this.#record(signedAt));
     open.notify();
     return catchUp;
   }

@@ -7,7 +7,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
-import { fits, integer, oneOf, record, text } from "../../../runtime/schema.ts";
+import { fits, integer, oneOf, optional, record, text } from "../../../runtime/schema.ts";
 import type { KeyStore } from "./key-store.ts";
 import { isOwnName } from "./own-names.ts";
 import type { SecretFiles } from "./secret-files.ts";
@@ -19,12 +19,15 @@ interface Restore {
   /** Random, because a counter would go back with the next restore. */
   readonly id: string;
   readonly stage: "erasing" | "erased";
+  /** The second up to which it accounts for lost events. Absent if 0.5 wrote the record, or it was damaged. */
+  readonly at?: number;
 }
 
 const stored = record<Restore>({
   version: integer(),
   id: text(),
   stage: oneOf("erasing", "erased"),
+  at: optional(integer()),
 });
 
 interface LastRestoreOptions {
@@ -52,12 +55,17 @@ export class LastRestore {
     return this.#restore?.id;
   }
 
+  /** Checks whether the recorded restore explains the loss of an event that was signed in this second. */
+  explains(signedAt: number): boolean {
+    return signedAt <= (this.#restore?.at ?? -Infinity);
+  }
+
   /**
    * Records a new restore, erases the secrets, and revokes the sessions' roles.
    * @throws ProtocolError `Storage`, after which `finish` must succeed before any secret is used
    */
-  begin(): void {
-    this.#restore = this.#newRestore();
+  begin(at: number): void {
+    this.#restore = { ...this.#newRestore(), at };
     this.finish();
   }
 

@@ -142,7 +142,7 @@ export class OpenDevice implements DeviceContext {
     );
     this.#missedChanges = new MissedChanges(this);
     this.starts = new Starts(this);
-    this.contacts = new Contacts(this, this.starts, this.orphans, refusedEvents);
+    this.contacts = new Contacts(this, this.starts, this.orphans, refusedEvents, this.#restore);
     this.handlers = new Handlers(this, this.contacts, this.starts);
     this.invitations = new DeviceInvitations(this);
     this.losses = new Losses(this);

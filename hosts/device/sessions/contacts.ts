@@ -35,6 +35,7 @@ import { buildOpening, pendingRun } from "../contacts/opening.ts";
 import type { DeviceContext } from "../context/device-context.ts";
 import { relayAccess } from "../folder/platform.ts";
 import type { RefusedEvents } from "../context/refused-events.ts";
+import type { Restore } from "../context/restore.ts";
 import type { Starts } from "./starts.ts";
 import type { RelayBacklog } from "../network/backlog.ts";
 import { inboxChannel, inboxUrl } from "../../wire/inbox-address.ts";
@@ -92,6 +93,7 @@ export class Contacts {
     starts: Starts,
     orphans: KeptOrphans,
     refusedEvents: RefusedEvents,
+    restore: Pick<Restore, "onForgotten">,
   ) {
     const { device, options, storage } = open;
     const { disk } = storage;
@@ -135,6 +137,7 @@ export class Contacts {
       newer: new KeptMessages(disk.files, `${options.folder}/parties/newer`),
       requests: new KeptMessages(disk.files, `${options.folder}/parties/requests`),
       onRefusal: options.onRefusal,
+      onForgotten: (signedAt) => restore.onForgotten(signedAt),
       onInvitation: (session) => this.#offer(session),
     });
   }

@@ -13,6 +13,9 @@ import { StoredPartyLedger } from "../../../../hosts/device/contacts/stored-part
 import { payment } from "../../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { seal } from "../../../../runtime/crypto/hpke.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import { encodeOrigin } from "../../../../runtime/event/origin-keys.ts";
+import { SessionOpened, openedStep } from "../../../../runtime/event/record.ts";
+import { idOf } from "../../../../runtime/event/session.ts";
 import { virtualClock } from "../../../../runtime/index.ts";
 import { roleSecretName } from "../../../../runtime/session/journal/secret.ts";
 import { encodeRecord } from "../../../../runtime/ledger/store/record.ts";
@@ -32,6 +35,21 @@ async function invited(limits = {}): Promise<ContactParty> {
   const party = new ContactParty(shop, limits);
   await party.receive(tea.charter, tea.opened());
   return party;
+}
+
+/** A segment of a stream in `tea`. */
+function segment(iteration: number) {
+  const { id: parent, protocol, digest, participants: cast } = tea.session;
+  const place = { parent, label: "Loop", iteration, segment: [["ann"], ["ann", "shop"]] };
+  const origin = encodeOrigin(
+    "called",
+    { protocol, digest, params: {}, cast, ...place },
+    undefined,
+  );
+  const session = { ...tea.session, id: idOf(origin), origin };
+  const opened = ({ device }: Identity) =>
+    forge(device, session, openedStep, SessionOpened, origin);
+  return { session, opened };
 }
 
 const stepsOf = ({ sessions }: ContactParty, tag = tea.tag) =>
@@ -187,9 +205,33 @@ describe("a message", () => {
     await party.receive(tea.charter, meeting([ann, shop], "coffee").said(shop));
     write(party, tea.said(shop, 0));
     await party.receive(tea.charter, tea.said(shop, 0));
-    expect([party.open, party.errors]).toEqual([[tea.tag], []]);
-    await party.receive(tea.charter, tea.said(shop, 1));
+    expect([party.open, party.errors, party.forgotten]).toEqual([[tea.tag], [], []]);
+    for (const _ of [1, 2]) await party.receive(tea.charter, tea.said(shop, 1));
     expect([party.open, String(party.errors)]).toEqual([[], expect.stringMatching(/restored/)]);
+    expect(party.forgotten).toEqual([0]);
+  });
+
+  it("shows a restore in an unknown session, but not in a nested one", async () => {
+    const party = new ContactParty(shop);
+    const { session, opened } = segment(1);
+    const charter = signCharter(session.id, tea.charter.cards, ann.device);
+    await party.receive(charter, opened(ann), forge(shop.device, session, "Say", Said, {}));
+    expect(party.forgotten).toEqual([]);
+    await party.receive(tea.charter, tea.opened(), tea.said(shop));
+    expect(party.forgotten).toEqual([0]);
+  });
+
+  it.each([
+    [1, []],
+    [50, [0]],
+  ])("with an own event of segment %i of 50 shows the restores %j", async (index, forgotten) => {
+    const party = await invited();
+    await party.receive(tea.charter, segment(50).opened(ann));
+    const stored = party.sessions.find(tea.tag);
+    assert(stored !== undefined);
+    stored.party.dropped = { counts: {}, last: {}, sessions: [] };
+    await party.receive(tea.charter, segment(index).opened(shop));
+    expect([party.open, party.forgotten]).toEqual([[], forgotten]);
   });
 });
 

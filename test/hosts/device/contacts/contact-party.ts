@@ -70,6 +70,8 @@ export class ContactParty {
   readonly relay = new MemoryRelay();
   readonly errors: unknown[] = [];
   readonly refusals: unknown[] = [];
+  /** The times of the lost events that have shown a restore. */
+  readonly forgotten: number[] = [];
   /** The tags of the sessions that it was offered. */
   readonly invitations: string[] = [];
   /** Writes of this kind fail. */
@@ -118,6 +120,7 @@ export class ContactParty {
       newer: this.newer,
       requests: new KeptMessages(this.disk, "/parties/requests"),
       onRefusal: (error) => this.refusals.push(error),
+      onForgotten: (signedAt) => this.forgotten.push(signedAt),
       onInvitation: ({ stored }) => this.invitations.push(stored.tag),
     });
     this.sessions.load(() => isRestored);

@@ -1,8 +1,9 @@
 /** A device that recognises a restore ends its open sessions, so that it never draws their `entropy` again. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import { Home } from "../../../../hosts/device/index.ts";
 import type { OpenHomeOptions } from "../../../../hosts/device/index.ts";
+import { Restore } from "../../../../hosts/device/context/restore.ts";
 import { openKeyStore } from "../../../../hosts/device/folder/folder.ts";
 import { doubtOf } from "../../../../runtime/index.ts";
 import { roleSecretName, storedSeedOf } from "../../../../runtime/session/journal/secret.ts";
@@ -26,6 +27,8 @@ class Signing {
   readonly onOrphan = ({ step }: { readonly step: string }) => void this.orphans.push(step);
   readonly protocol;
   challenge = (): void => undefined;
+  /** While this is set, new sessions never get their challenge. */
+  isSilent = false;
   #signer = "signer";
 
   private constructor(first: readonly ScriptNode[]) {
@@ -35,7 +38,10 @@ class Signing {
       asker: scriptOf(
         "asker",
         hear("Commit", "signer"),
-        say("Challenge", async () => (await asked, { text: "c" })),
+        say(
+          "Challenge",
+          async () => (await (this.isSilent ? new Promise(() => undefined) : asked), { text: "c" }),
+        ),
         hear("Response", "signer"),
       ),
       signer: scriptOf(
@@ -180,6 +186,38 @@ it("ends the running sessions once a peer reveals the restore, and joins later o
   signing.challenge();
   await world.run((await signing.commit()).result);
   expect([signing.responses.length, signing.stored(run.session.id)]).toEqual([1, ERASED]);
+});
+
+it("ends every session once a contact reveals the restore, which it can do only once", async () => {
+  const signing = await Signing.create("contacts");
+  const { world } = signing;
+  signing.isSilent = true;
+  const other = await signing.commit();
+  signing.isSilent = false;
+  await signing.commit();
+  const backup = world.backup("signer");
+  world.offline("signer");
+  signing.challenge();
+  await world.pass(5);
+  world.offline("asker");
+  world.online("signer");
+  await world.until(() => signing.responses.length > 0, 60);
+  await world.pass(5);
+  world.restore("signer", backup, { isImage: true });
+  world.offline("signer");
+  await signing.open();
+  world.online("asker");
+  await world.pass(60);
+  expect(signing.stored(other.session.id).role).toBe("live");
+  const onForgotten = vi.spyOn(Restore.prototype, "onForgotten");
+  onTestFinished(() => onForgotten.mockRestore());
+  world.online("signer");
+  await world.pass(120);
+  const { restoreId, standing } = await world.home("signer").status();
+  expect([signing.stored(other.session.id), standing]).toEqual([ERASED, "voter"]);
+  const [[signedAt] = [Infinity]] = onForgotten.mock.calls;
+  (onForgotten.mock.contexts[0] as Restore).onForgotten(signedAt);
+  expect(await world.home("signer").status()).toMatchObject({ restoreId, standing });
 });
 
 it("undoes a step, and reports one whose undo needs the erased entropy", async () => {
