@@ -47,6 +47,8 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { mergePreferringGiven, mergePreferringStored, storedInputs } from "./inputs.ts";
 import type { RestoredInputs } from "./inputs.ts";
 import { Journal } from "./journal.ts";
+import { storedWithoutShares, storesShare } from "./stored-shares.ts";
+import type { Shares } from "./stored-shares.ts";
 
 /** One role of one session, with the device that plays it and that device's ledger. */
 interface RoleIdentity {
@@ -120,7 +122,11 @@ export const REVOKED_ROLE: Uint8Array = encode({ version: FORMAT, isWhole: false
 
 /** Creates the role's secret, or loads it after a restart. */
 export function* beginSecret(
-  identity: RoleIdentity & { readonly inputs: unknown; readonly isDeclined?: boolean | undefined },
+  identity: RoleIdentity & {
+    readonly inputs: unknown;
+    readonly isDeclined?: boolean | undefined;
+    readonly keyHolder?: Shares | undefined;
+  },
 ): Task<RoleSecret> {
   const { device, session, script } = identity;
   const name = roleSecretName(session.id, script.role);
@@ -142,10 +148,9 @@ export function* beginSecret(
   // Once an event or an action may depend on the inputs, a replay needs the same ones.
   const areInputsFixed =
     hasWritten || revocation !== undefined || journal.keys.some((key) => key.startsWith("action "));
-  const inputs = (areInputsFixed ? mergePreferringStored : mergePreferringGiven)(
-    before && inputsIn(before, journal),
-    identity.inputs,
-  );
+  const earlier = before && inputsIn(before, journal);
+  const merge = areInputsFixed ? mergePreferringStored : mergePreferringGiven;
+  const inputs = merge(earlier, identity.inputs);
   const { secret = device.random(32), pauses = {} } = before ?? {};
   let saved: StoredRole = before ?? { secret, pauses, isWhole: false };
   const save = () => stored(store.save(name, encode(saved)));
@@ -158,7 +163,10 @@ export function* beginSecret(
   };
   const isMarked = isNew && rulesFor(script).guardsActions && dependsOnRules(script);
   if (!areInputsFixed) {
-    const { snapshot, isWhole } = storedInputs(inputs);
+    // A share that 0.5 has stored stays, since that role's handler need not pass it again.
+    const { snapshot, isWhole } = storesShare(storedInputs(earlier), identity)
+      ? storedInputs(inputs)
+      : storedWithoutShares(inputs, identity);
     const isLong = snapshot !== undefined && snapshot.length > MAX_INLINE_INPUTS;
     saved = { version: FORMAT, secret, pauses, isWhole, ...(isLong ? {} : present({ snapshot })) };
     yield* save();

@@ -15,7 +15,7 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isHolder } from "../role/key-holder.ts";
 import type { KeyHolder } from "../role/key-holder.ts";
-import { holdsShare } from "./leaks.ts";
+import { holdsShare } from "../journal/leaks.ts";
 import { removalError, staleError } from "./stale.ts";
 
 /**

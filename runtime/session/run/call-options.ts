@@ -12,7 +12,8 @@ import { hasPrivateResults } from "../../interpreter/script-facts.ts";
 import type { Task } from "../../task.ts";
 import { restore } from "../../value/snapshot.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
-import { mergePreferringStored, storedInputs } from "../journal/inputs.ts";
+import { mergePreferringStored } from "../journal/inputs.ts";
+import { storedWithoutShares } from "../journal/stored-shares.ts";
 import { replayOf } from "../journal/replay.ts";
 import { collectCalls } from "./call-quorum.ts";
 import { MemberCall } from "./member-call.ts";
@@ -89,7 +90,7 @@ function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<Cal
 /**
  * Calls the `inputs` function, and adds its answer to the plan. The journal keeps the answer's
  * plain data. After a restart the function is called again, but only the parts that could not be
- * stored, such as functions, come from its new answer.
+ * stored, such as functions and key shares, come from its new answer.
  */
 function* withInputs(
   { stages, node, state }: Calling,
@@ -120,7 +121,7 @@ function* withInputs(
   const earlier = secret.journal.recovered(key);
   if (earlier !== undefined)
     return { ...plan, inputs: { value: mergePreferringStored(restore(earlier), value) } };
-  const { snapshot, isWhole } = storedInputs(value);
+  const { snapshot, isWhole } = storedWithoutShares(value, stages.env);
   if (snapshot !== undefined) secret.journal.record(key, snapshot);
   if (isWhole) secret.journal.record(`whole ${key}`, "");
   return { ...plan, inputs: { value } };

@@ -1,12 +1,15 @@
 /** A choreography's `keys` on `Home`, in one account and between contacts. */
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { PublicPackage, RoleActions } from "../../../../dsl/index.ts";
+import type { Script, ScriptNode } from "../../../../dsl/projection/script.ts";
+import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
 import { Home, createAccount } from "../../../../hosts/device/index.ts";
 import { publicPackageOf } from "../../../../runtime/crypto/key-package.ts";
 import { baseElement, times } from "../../../../runtime/crypto/ristretto.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";
 import { openSessionFromWire } from "../../../../runtime/origin/new-session.ts";
 import { dueKeyRecord, writeKeyRecords } from "../../../../runtime/session/host/encryption.ts";
+import { holdsShare } from "../../../../runtime/session/journal/leaks.ts";
 import { announce } from "../../../../runtime/session/send/write.ts";
 import { contribute } from "../../../runtime/keys/generated/contribute.protocol.ts";
 import { keyless } from "../../../runtime/keys/generated/keyless.protocol.ts";
@@ -465,6 +468,61 @@ describe.each(KINDS)("a share in inputs (%s)", (kind) => {
     world.home("desk").handle(greeting, () => ({}), options);
     await world.settle();
     expect(saved).toEqual([{ text: "hi" }]);
+  });
+
+  /** Returns the names of the laptop's session records that hold the share. */
+  const recordsWith = (world: World, share: Uint8Array = new Uint8Array()) => {
+    const { store } = requireHome(world.home("laptop"), "the test").storage;
+    const names = store.names().filter((name) => name.startsWith("session-"));
+    expect(names).not.toEqual([]);
+    return names.filter((name) => holdsShare(store.load(name), [share]));
+  };
+
+  it("is not stored when a resumed role gets it", async () => {
+    const { world, laptop, key } = await inputsAndCard();
+    const b = kind === "account" ? "desk" : await world.home("desk").card();
+    laptop.start(greeting, { participants: { a: "laptop", b }, pace: 1000 });
+    await world.settle();
+    await world.close("laptop");
+    const handler = vi.fn<() => object>(() => ({ inputs: { key } }));
+    (await world.open("laptop")).handle(greeting, handler);
+    await world.settle();
+    expect(handler).toHaveBeenCalledOnce();
+    expect(recordsWith(world, key?.secret)).toEqual([]);
+  });
+
+  it("is not stored for a role that calls a built-in protocol, whose handler passes it again", async () => {
+    const { world, laptop, key } = await inputsAndCard();
+    const seen: unknown[] = [];
+    const action = ({ device }: { readonly device: unknown }) => void seen.push(device);
+    // A script without a format has the rules of the built-in protocols.
+    const script = {
+      ...scriptOf("a", { instruction: "Compute", label: "Use", action }),
+      protocol: "built-in",
+    };
+    const call = {
+      instruction: "RunSubProtocol",
+      label: "Call",
+      script,
+      roles: { a: "a" },
+      params: () => ({}),
+      inputs: ({ device }: { readonly device: unknown }) => device,
+    } as ScriptNode;
+    const calling = protocolOf({
+      a: { ...scriptOf("a", call, hear("Hi", "b")), format: 2 },
+      b: greeting.scripts["b"] as Script,
+    });
+    const b = kind === "account" ? "desk" : await world.home("desk").card();
+    const inputs = { key, limit: 1 };
+    laptop.start(calling, { participants: { a: "laptop", b }, inputs, pace: 1000 });
+    await world.settle();
+    expect([seen, recordsWith(world, key?.secret)]).toEqual([[inputs], []]);
+    await world.close("laptop");
+    const save = vi.fn<(result: unknown) => void>();
+    (await world.open("laptop")).handle(calling, () => ({ inputs: { key }, save }));
+    world.home("desk").handle(calling, () => ({}), { with: ["contact"] });
+    await world.settle();
+    expect([seen.at(-1), save.mock.calls]).toEqual([inputs, [[{ text: "hi" }]]]);
   });
 });
 
