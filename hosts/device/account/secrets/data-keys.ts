@@ -138,9 +138,8 @@ export class DataKeys {
   currentIds(kind: KeyKind = "regular"): readonly string[] {
     const exposed = this.rotationBlockers().length > 0 ? [] : this.#idsEscrowedToReplacedKey(kind);
     const retired = readRecords(this.#context, "RetiredDataKeys").flatMap(({ ids }) => ids);
-    return this.#idsSinceLastRemoval(kind).filter(
-      (id) => !exposed.includes(id) && !retired.includes(id),
-    );
+    const ended = new Set([...exposed, ...retired]);
+    return this.#idsSinceLastRemoval(kind).filter((id) => !ended.has(id));
   }
 
   /**

@@ -1,6 +1,7 @@
-/** Documents that fill most of the quota, after `replaceKey` with the guardian away. */
+/** Documents that fill most of the quota, after `replaceKey` with a guardian that is away and has no piece of the new data key. */
 import { expect, it } from "vitest";
 import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
+import { replaceWithoutPieces } from "./without-pieces.ts";
 
 async function replaced() {
   const { world, app, url } = await guarded();
@@ -8,13 +9,13 @@ async function replaced() {
   for (let seed = 1; seed <= 12; seed += 1) await app.create({ blob: noise(150_000, seed) });
   world.relay.quota = world.relay.storedBytes() + 900_000;
   await world.close("bob");
-  await world.run(world.home("phone").replaceKey("dkd"));
+  const upgrade = await replaceWithoutPieces(world, "phone");
   await app.flush();
   await world.close("phone");
   const again = await reopen(world, "phone");
   await again.edit(url, { b: 2 });
   await again.flush();
-  return { world, url };
+  return { world, url, upgrade };
 }
 
 it("the old shares recover the earlier changes, and the new device waits for no lost key", async () => {
@@ -31,7 +32,8 @@ it("the old shares recover the earlier changes, and the new device waits for no 
 it.each([false, true])(
   "the new shares recover all changes (relay wiped before: %s)",
   async (isWiped) => {
-    const { world, url } = await replaced();
+    const { world, url, upgrade } = await replaced();
+    upgrade();
     if (isWiped) world.relay.wipe();
     await world.pass(60);
     await world.open("bob");
@@ -42,3 +44,15 @@ it.each([false, true])(
     expect([await app.read(url), app.network.status().urls.length]).toEqual([{ a: 1, b: 2 }, 13]);
   },
 );
+
+it("a guardian with an encryption key recovers all changes, although it was away", async () => {
+  const { world, app, url } = await guarded();
+  await world.close("bob");
+  await world.run(world.home("phone").replaceKey("dkd"));
+  await app.edit(url, { b: 2 });
+  await app.flush();
+  world.crash("phone");
+  await world.open("bob");
+  await recoverOn(world, "phone", "new");
+  expect(await appOn(world, "new").read(url)).toEqual({ a: 1, b: 2 });
+});

@@ -4,6 +4,7 @@ import { dismissUnreadable } from "../../../../hosts/automerge/index.ts";
 import * as logUse from "../../../../hosts/device/documents/log-use.ts";
 import { DAY, World } from "../../device/world/world.ts";
 import { appOn, guarded, joinWithoutKeys, pair, pendingOn, recoverOn, reopen } from "./apps.ts";
+import { replaceWithoutPieces } from "./without-pieces.ts";
 
 const UNREADABLE = { isCurrent: false, error: { code: "InvalidState", reason: "Unreadable" } };
 const CURRENT = { isCurrent: true, error: undefined };
@@ -12,7 +13,7 @@ const CURRENT = { isCurrent: true, error: undefined };
 async function recovered({ writes = true, days = 0 } = {}) {
   const { world, app: phone, url: early } = await guarded();
   await world.close("bob");
-  await world.run(world.home("phone").replaceKey("dkd"));
+  await replaceWithoutPieces(world, "phone");
   await world.pass(60);
   const late = writes ? phone.repo.create({ late: true }).url : early;
   await world.run(phone.network.flush().then(() => world.crash("phone")));
@@ -109,7 +110,7 @@ it.each([
   if (hasDocuments) await appOn(world, "phone").create({ a: 1 });
   await world.settle();
   await world.close("bob");
-  await world.run(home.replaceKey("dkd"));
+  await replaceWithoutPieces(world, "phone");
   await world.pass(60);
   for (const name of members) world.crash(name);
   await world.open("bob");
