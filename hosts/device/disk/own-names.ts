@@ -21,7 +21,8 @@ const OWN_NAMES: readonly string[] = [
   "voting-key|last-vote|abandoned-ends|missed-change|home-last-restore|kept-orphans",
   "mailbox|channel-notice|membership-position|recovery-set-position|superseded-sets",
   "former-relays|relay-switches|inboxes|recovery-joined|sponsor-admission|kit-seed|kit-position",
-  `(sealing|returning|link-offer|admitted|compared|home-secret)-${HASH}`,
+  `(sealing|returning|link-offer|admitted|refused|home-secret)-${HASH}`,
+  `compared-${HASH}(-again)?`,
   `session-${HASH}(-journal-\\d+)?`,
 ];
 const OWN_NAME = new RegExp(`^(${OWN_NAMES.join("|")})$`);
