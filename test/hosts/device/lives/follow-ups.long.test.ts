@@ -27,7 +27,7 @@ const scripts: Readonly<Record<string, readonly OperationName[]>> = {
   reshare: ["addDevice", "addDevice", "makeKey", "lost"],
   guardians: [...entrusted, "replaceKey"],
   erase: [...entrusted, "replaceKey"],
-  record: [...entrusted, "replaceKey"],
+  record: ["addDevice", "backup", "makeKey", "restore"],
   recovery: [...entrusted, "recoverAll"],
   "session-epoch": [...entrusted, "recoverAll"],
   restore: [...entrusted, "makeKey", "recoverAll"],
