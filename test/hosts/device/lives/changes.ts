@@ -109,11 +109,15 @@ async function choosing(
 const entrustData: Plan = (life) => {
   if (life.guardians.length === 0) return undefined;
   const [on, sharing] = [life.pick(life.callers), sharingAmong(life, life.guardians)];
-  const escrow = { ...sharing, members: sharing.members.toSorted() };
-  const needs = isDeepStrictEqual(escrow, { ...life.constitution.guardians }) ? [] : [votes(life)];
+  const named = { ...sharing, members: sharing.members.toSorted() };
+  const needs = isDeepStrictEqual(named, { ...life.constitution.guardians }) ? [] : [votes(life)];
   const run: Call<void>["run"] = async (home, options) => {
     await choosing(life, home, DATA, sharing, () => home.entrust([], { ...sharing, ...options }));
-    assert.deepEqual((await home.status()).escrow, escrow);
+    const { escrow, keys } = await home.status();
+    const highest = Math.max(...keys.map(({ guardians }) => guardians?.threshold ?? 0));
+    assert.deepEqual({ ...home.constitution.guardians }, named);
+    if (highest > named.threshold) assert.equal(escrow?.threshold, highest);
+    else assert.deepEqual(escrow, named);
   };
   return () =>
     call(life, { ...change, on, what: `entrust [] ${JSON.stringify(sharing)}`, needs, run });
@@ -130,9 +134,13 @@ function changeKey(method: "reshare" | "replaceKey" | "entrust"): Plan {
     const [{ keyset }, on] = [key, life.pick(able(key))];
     const sharing = sharingAmong(life, life[holders], method === "entrust" ? undefined : on);
     const given = { ...sharing, ...drawPace(life) };
+    // A higher threshold also applies to the guardians that the constitution names.
+    const isVoted =
+      method !== "entrust" ||
+      sharing.threshold > (life.constitution.guardians?.threshold ?? Infinity);
     const needs = [
       allOf(sharing.members),
-      ...(method === "entrust" ? [] : [votes(life)]),
+      ...(isVoted ? [votes(life)] : []),
       ...(method === "replaceKey" ? [] : [shares(key)]),
     ];
     const run: Call<void>["run"] = async (home, options) => {

@@ -197,7 +197,9 @@ const replaceAndLoseAll: Plan = (life, view) => {
     // Visitors may have been given the new key without the others.
     if (isContested) await summon(life, life.guardians);
     const sponsor = await sponsorFor(life, before);
-    const guardians = [...new Set([sponsor, ...before.guardians])];
+    // Without a current key, the sponsor acts on the authority of the named guardians.
+    const { members = [], threshold } = life.constitution.guardians ?? {};
+    const guardians = [...new Set([sponsor, ...before.guardians, ...members.slice(0, threshold)])];
     await recover(life, {
       prospect: { ...before, guardians, secrets, isContested, replaced },
       gone,

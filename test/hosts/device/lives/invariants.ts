@@ -214,7 +214,8 @@ async function checkShares(life: Life, status: HomeStatus): Promise<void> {
   const entrusted = status.keys.filter(({ guardians }) => guardians !== undefined);
   const { guardians: named } = life.constitution;
   const hasGuardians =
-    named === undefined ? entrusted.length > 0 : named.members.length >= named.threshold;
+    (named !== undefined && named.members.length >= named.threshold) ||
+    entrusted.some(({ guardians }) => (guardians?.threshold ?? 0) >= (named?.threshold ?? 0));
   assert.equal(
     status.recoverable,
     hasGuardians && entrusted.every(({ recoverable }) => recoverable),

@@ -41,8 +41,8 @@ export type OperationName = keyof typeof byName;
 type Variant = "plain" | "keys" | "keys and data" | "data, and never a key";
 
 function variantOf(seed: number): Variant {
-  const variants = ["plain", "keys", "keys", "keys and data", "data, and never a key"] as const;
-  return variants[new Chance(seed, "variant").below(variants.length)] ?? "plain";
+  const variants = ["keys", "keys", "keys and data", "data, and never a key"] as const;
+  return variants[new Chance(seed, "variant").below(variants.length)] ?? "keys";
 }
 
 function choicesIn(

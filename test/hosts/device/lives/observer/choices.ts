@@ -16,12 +16,10 @@ export class Choices {
   readonly #lowest = new Map<string, number>();
   readonly #entrusted = new Set<string>();
 
-  /** The lowest threshold that may be in force. */
+  /** The lowest threshold that may be in force. The escrow has the highest of all that the owner has entrusted. */
   get threshold(): number {
-    const lowest = (keyset: string): number => this.#lowest.get(keyset) ?? Infinity;
-    if (this.#entrusted.has(DATA)) return lowest(DATA);
     if (this.#entrusted.size === 0) return Math.min(...this.#lowest.values());
-    return Math.min(lowest(DATA), Math.max(...[...this.#entrusted].map(lowest)));
+    return Math.max(...[...this.#entrusted].map((keyset) => this.#lowest.get(keyset) ?? 1));
   }
 
   ask(keyset: string, threshold: number): void {

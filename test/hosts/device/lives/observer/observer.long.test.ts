@@ -103,7 +103,7 @@ const faults: readonly (readonly [string, () => void, readonly OperationName[], 
   [
     "the data key outlasts a lower threshold",
     retireNoKey,
-    ["addGuardian", "entrustData", "addGuardian", "entrustData", "encrypt"],
+    ["addGuardian", "entrustData", "addGuardian", ...entrusted, "encrypt"],
     /the plaintext .* from the pieces of/,
   ],
   [
