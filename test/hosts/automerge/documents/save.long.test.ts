@@ -91,7 +91,7 @@ describe.each([false, true])("with storage: %s", (hasStorage) => {
     const { network, repo, note, edit, save } = await withNote(false, config());
     edit();
     await drop(repo, note);
-    for (const _ of [1, 2])
+    for (let call = 0; call < 2; call += 1)
       await expect(save()).rejects.toThrow(/\. Call network.track.*every call/s);
     network.track(repo);
     await save();

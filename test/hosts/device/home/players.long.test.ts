@@ -90,7 +90,7 @@ describe("with", () => {
     expect(await answered(world, to, starters)).toEqual(admitted);
     expect(handler).toHaveBeenCalledTimes(admitted.length);
     expect(world.errors).toEqual(
-      advice.map((list): unknown => expect.stringContaining(`handler, { with: ${list} })`)),
+      advice.map((list) => expect.stringContaining(`handler, { with: ${list} })`) as unknown),
     );
   });
 
