@@ -166,14 +166,16 @@ it("without track, another Repo's save does not use up the rejection for an evic
   await expect(save()).rejects.toThrow("dropped");
 });
 
-it("without track, another device's change does not hide an eviction", async () => {
+it("without track, another device's changes do not hide an eviction", async () => {
   const storage = new MemoryStorage();
   const { world, repo, note, edit, phone, save } = await withNote(false, { storage });
   await world.settle();
   edit();
   await repo.removeFromCache(note.documentId);
-  await phone.edit(note.url, { b: 2 });
-  await world.settle();
+  for (const b of [2, 3]) {
+    await phone.edit(note.url, { b });
+    await world.settle();
+  }
   await expect(save()).rejects.toThrow("dropped");
 });
 
