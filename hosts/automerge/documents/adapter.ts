@@ -6,6 +6,7 @@ import type {
   NetworkAdapterEvents,
   NetworkAdapterInterface,
   PeerId,
+  PeerMetadata,
 } from "@automerge/automerge-repo/slim";
 import { EventEmitter } from "eventemitter3";
 import { fits } from "../../../runtime/schema.ts";
@@ -217,7 +218,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     if (!this.isReady()) await new Promise((resolve) => this.once("peer-candidate", resolve));
   }
 
-  connect(peerId: PeerId): void {
+  connect(peerId: PeerId, metadata?: PeerMetadata): void {
     if (this.#repoPeerId !== undefined && this.#repoPeerId !== peerId)
       return this.#reportMisuse(
         "one adapter was passed to two Repos",
@@ -225,6 +226,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
       );
     const isFirst = this.#repoPeerId === undefined;
     this.#repoPeerId = peerId;
+    this.#handover.storageId ??= metadata?.storageId;
     this.#account.repos.connecting.delete(this.#isConnecting);
     if (isFirst) this.#join(peerId);
     else this.#transitions = this.#transitions.then(() => this.#join(peerId));

@@ -10,12 +10,13 @@ import type { DeviceContext } from "../../device/context/device-context.ts";
 import type { Edit, EditTracker } from "./edit-tracker.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import type { PacedPort } from "./paced-port.ts";
+import { encodeSync } from "./sync-message.ts";
 import type { SyncMessage } from "./sync-message.ts";
 
 /** The connection to the `Repo`, as a `RepoPeer` provides it. */
 interface Connection {
   readonly isClosed: boolean;
-  readonly port: Pick<PacedPort, "drained" | "isBehind">;
+  readonly port: Pick<PacedPort, "drained" | "isBehind" | "sync">;
   hasOpened(id: string): boolean;
   isRequesting(id: string): boolean;
   isRemoved(id: string): boolean;
@@ -28,10 +29,14 @@ interface Connection {
 type Deadline = () => WaitOptions["deadline"];
 
 const TRACK = "Call network.track(repo) after new Repo({ network: [network] })";
+/** The id of no document. */
+const ABSENT = "3EHb6ZsAds18PiyrUsKXXReyvKCK";
 
 export class Handover {
   /** Set once the application has passed its `Repo` to `track`. */
   edits: EditTracker | undefined;
+  /** Set if the `Repo` has a storage of its own. */
+  storageId: string | undefined;
   readonly #open: DeviceContext;
   readonly #documents = new OpenDocuments();
 
@@ -119,6 +124,12 @@ export class Handover {
     if (connection.isClosed) return this.#disconnected("may have unsaved changes");
     const ids = documents.expectAnswers((id) => connection.isRequesting(id));
     for (const id of ids) connection.probe(id);
+    // A silent `Repo` has no document, or waits for its `access` function, as its answer to this does.
+    // That leaves it an unavailable handle, on which `shutdown` fails if it has a storage.
+    if (documents.isEmpty && this.storageId === undefined) {
+      documents.noteQuestion(ABSENT);
+      connection.port.sync(ABSENT, encodeSync([], []));
+    }
     const isAnswered = (id: string): boolean => !documents.isAwaited(id);
     const wait = { connection, changes: documents.changes, deadline };
     const firstLate = async (): Promise<string | undefined> =>
@@ -158,7 +169,7 @@ export class Handover {
     const check = "and check that its shareConfig and storage answer promptly";
     return this.#open.error(
       "Timeout",
-      `the Repo has not handed over its changes to automerge:${id} in time`,
+      `the Repo has not handed over its changes${id === ABSENT ? "" : ` to automerge:${id}`} in time`,
       this.edits === undefined
         ? `${TRACK} if it unloads documents, since every call fails until then. Otherwise try again, ${check}`
         : `Try again, ${check}`,

@@ -15,8 +15,9 @@ interface OpenDocument {
    *
    * `requested`: neither side has shown any contents. That is a `find`, or a new document that was
    * dropped just before its first message. `dropped`: it has turned out to be the latter.
+   * `asked`: only the adapter has named it.
    */
-  stage: "requested" | "dropped" | "offered" | "stored" | "probed" | "synced";
+  stage: "asked" | "requested" | "dropped" | "offered" | "stored" | "probed" | "synced";
   answer: "awaited" | "refused" | "complete";
 }
 
@@ -31,6 +32,15 @@ export class OpenDocuments {
   get dropped(): readonly string[] {
     const unseen = [...this.#documents].filter(([, { stage }]) => stage === "dropped");
     return [...this.#reloaded, ...unseen.map(([id]) => id)];
+  }
+
+  get isEmpty(): boolean {
+    return this.#documents.size === 0;
+  }
+
+  /** Awaits an answer about a document that the `Repo` has never named. */
+  noteQuestion(id: string): void {
+    this.#documents.set(id, { stage: "asked", answer: "awaited" });
   }
 
   /**
@@ -68,9 +78,10 @@ export class OpenDocuments {
    * shows a drop as well as a probe does
    */
   expectAnswers(isRequesting: (id: string) => boolean): readonly string[] {
-    for (const [id, document] of this.#documents)
+    const named = [...this.#documents].filter(([, { stage }]) => stage !== "asked");
+    for (const [id, document] of named)
       document.answer = this.noteProbe(id) || isRequesting(id) ? "awaited" : "complete";
-    return this.withAnswer("awaited");
+    return named.map(([id]) => id).filter((id) => this.isAwaited(id));
   }
 
   /** Notes that a probe follows, and returns true if the `Repo` has shown contents that it could lose. */
@@ -90,7 +101,7 @@ export class OpenDocuments {
 }
 
 function isUnseen(stage: OpenDocument["stage"] | undefined): boolean {
-  return stage === "requested" || stage === "dropped";
+  return stage === "asked" || stage === "requested" || stage === "dropped";
 }
 
 /** A waiting `find` does not reply to a message without heads, while a handle that it has made does. */

@@ -293,6 +293,38 @@ it("save rejects until a slow sharePolicy has allowed a Repo's first document", 
   expect(await phone.read(url)).toEqual({ a: 1 });
 });
 
+it("without track, save rejects until a slow access function has allowed a Repo's first document", async () => {
+  const { world, phone } = await pair();
+  const shareConfig = {
+    announce: async () => true,
+    access: () => world.sleep(20).then(() => true),
+  };
+  const { network, repo } = appOn(world, "laptop", { shareConfig }, false);
+  const { url } = repo.create({ a: 1 });
+  for (const _ of [1, 2])
+    await expect(world.run(network.save())).rejects.toMatchObject({ code: "Timeout" });
+  repo.shareConfig.access = async () => true;
+  await world.pass(60);
+  await world.run(network.flush());
+  expect(await phone.read(url)).toEqual({ a: 1 });
+});
+
+it.each([
+  ["the defaults", () => ({})],
+  ["a storage", () => ({ storage: new MemoryStorage() })],
+  ["a sharePolicy that refuses", () => ({ sharePolicy: async () => false })],
+  ["no access", () => ({ shareConfig: { announce: async () => true, access: async () => false } })],
+])("without track, an empty Repo with %s saves and shuts down", async (_, config) => {
+  const { world } = await pair();
+  const { network, repo } = appOn(world, "laptop", config(), false);
+  for (const wait of [0, 0, 60]) {
+    await world.pass(wait);
+    await world.run(network.save(), 1);
+  }
+  expect(network.status().urls).toEqual([]);
+  await world.run(repo.shutdown());
+});
+
 it("deleting a document gives up an edit to which access is denied", async () => {
   const { repo, note, edit, save, afterCrash } = await withNote(true);
   repo.shareConfig.access = async () => false;
