@@ -69,7 +69,8 @@ function hasRecoveredWhole(
   return recoveries.sessions
     .all()
     .flatMap((attempt) => recoveries.adopted(attempt) ?? [])
-    .filter(({ newDevices, base }) => newDevices.members.includes(device) && entryIn(base, key))
+    .filter(({ newDevices }) => newDevices.members.includes(device))
+    .filter(({ base }) => entryIn(base, key) !== undefined)
     .some(
       (recovery) =>
         recoveries.hasDelivered(recovery, key.keyset) ||

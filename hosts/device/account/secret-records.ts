@@ -129,7 +129,7 @@ export interface SecretRecords {
 
 const id = text({ matches: /^[0-9a-f]{32}$/ });
 const sealed = bytes({ max: 2048 });
-const hash = text({ matches: EVENT_HASH });
+const eventHash = text({ matches: EVENT_HASH });
 const split = record<Split>({
   ids: list(id, { max: MAX_SPLIT_KEYS }),
   members: list(deviceId, { max: MAX_MEMBERS }),
@@ -150,12 +150,12 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   WithheldDataKey: record({ id, from: list(deviceId) }),
   RetiredDataKeys: record<SecretRecords["RetiredDataKeys"]>({
     ids: list(id),
-    recovery: optional(hash),
+    recovery: optional(eventHash),
   }),
   WrappedDataKey: record({ id, to: deviceId, sealed }),
   EscrowPiece: record({ split, basis, to: deviceId, sealed }),
-  ReleasedPiece: record({ recovery: hash, batch: hash, to: deviceId, sealed }),
-  AwaitsPieces: record({ recovery: hash }),
+  ReleasedPiece: record({ recovery: eventHash, batch: eventHash, to: deviceId, sealed }),
+  AwaitsPieces: record({ recovery: eventHash }),
   EscrowedDataKey: record({
     id,
     groupKey: bytes(32),

@@ -226,6 +226,6 @@ function highestSerial(context: KeyContext): number {
 
 /** A recovery's new device reads its own notes before it has a vote. */
 function deviceNotes({ ledger, device }: KeyContext): readonly Note<Voucher>[] {
-  const devices = [...idsOf(currentAndFormerDevices(ledger)), device.id];
-  return vouchers.read(ledger).filter(({ author }) => devices.includes(author));
+  const devices = new Set([...idsOf(currentAndFormerDevices(ledger)), device.id]);
+  return vouchers.read(ledger).filter(({ author }) => devices.has(author));
 }

@@ -24,7 +24,7 @@ const losses: Record<string, () => Promise<readonly [Scene, string, (answer: boo
 };
 
 function awaitAnswer(w: Scene, name: string, question: "recovery" | "change") {
-  let answer = (_: boolean): void => undefined;
+  let answer: (allows: boolean) => void = () => undefined;
   const given = new Promise<boolean>((resolve) => (answer = resolve));
   w.device(name).policy = { [question]: () => given };
   return answer;

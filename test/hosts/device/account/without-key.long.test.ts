@@ -59,9 +59,7 @@ it("is followed by a survivor, and proved to a receipt's reader by no fewer than
   await w.run(w.home("new").count("invoices"));
   const { ledger } = w.on("new").agent;
   const session = found(ledger.state.sessions().findLast(({ protocol }) => protocol === "count"));
-  expect(checkReceipt(JSON.stringify(await w.home("new").receipt(session.id))).unproved).toEqual(
-    [],
-  );
+  expect(checkReceipt(JSON.stringify(w.home("new").receipt(session.id))).unproved).toEqual([]);
 
   const { base, constitution } = found(deviceOf(w.home("new")).account.recoveries.latest());
   const all = endorsements.read(ledger);

@@ -67,11 +67,9 @@ describe.each(KINDS)("a start (%s)", (kind) => {
     await world.home("customer").card();
     const offers: unknown[] = [];
     for (const name of ["customer", "shop"])
-      world
-        .home(name)
-        .handle(shop.protocol, (invitation) => (offers.push(invitation), {}), {
-          with: ["contact"],
-        });
+      world.home(name).handle(shop.protocol, (invitation) => (offers.push(invitation), {}), {
+        with: ["contact"],
+      });
     world.device("customer").failsWrite = (operation) => operation === "create";
     await expect(world.run(shop.order().result)).rejects.toMatchObject({
       code: "Storage",
