@@ -17,7 +17,7 @@ import { EditTracker } from "./edit-tracker.ts";
 import type { TrackedRepo } from "./edit-tracker.ts";
 import { exportDocuments, importDocuments } from "./export.ts";
 import type { ImportedDocuments } from "./export.ts";
-import { Handover } from "./handover.ts";
+import { ABSENT, Handover } from "./handover.ts";
 import { ephemeralMessage } from "./presence.ts";
 import type { RepoPort } from "./paced-port.ts";
 import type { RepoPeer } from "./repo-peer.ts";
@@ -247,6 +247,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     const peer = this.#peer;
     const { type, documentId: id, data } = message;
     if (peer?.isClosed !== false || !fits(documentId, id)) return;
+    if (id === ABSENT) return this.#handover.noteAnswer(peer, type === "doc-unavailable");
     if (type === "doc-unavailable") return this.#handover.noteRefusal(id);
     if (data === undefined) return;
     if (type === "ephemeral") {

@@ -10,13 +10,13 @@ import type { DeviceContext } from "../../device/context/device-context.ts";
 import type { Edit, EditTracker } from "./edit-tracker.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import type { PacedPort } from "./paced-port.ts";
-import { encodeSync } from "./sync-message.ts";
+import { encodeQuestion } from "./sync-message.ts";
 import type { SyncMessage } from "./sync-message.ts";
 
 /** The connection to the `Repo`, as a `RepoPeer` provides it. */
 interface Connection {
   readonly isClosed: boolean;
-  readonly port: Pick<PacedPort, "drained" | "isBehind" | "sync">;
+  readonly port: Pick<PacedPort, "drained" | "isBehind" | "sync" | "unavailable">;
   hasOpened(id: string): boolean;
   isRequesting(id: string): boolean;
   isRemoved(id: string): boolean;
@@ -30,7 +30,7 @@ type Deadline = () => WaitOptions["deadline"];
 
 const TRACK = "Call network.track(repo) after new Repo({ network: [network] })";
 /** The id of no document. */
-const ABSENT = "3EHb6ZsAds18PiyrUsKXXReyvKCK";
+export const ABSENT: string = "3EHb6ZsAds18PiyrUsKXXReyvKCK";
 
 export class Handover {
   /** Set once the application has passed its `Repo` to `track`. */
@@ -39,6 +39,8 @@ export class Handover {
   storageId: string | undefined;
   readonly #open: DeviceContext;
   readonly #documents = new OpenDocuments();
+  /** Counts the `Repo`'s messages about `ABSENT`. */
+  #answers = 0;
 
   constructor(open: DeviceContext) {
     this.#open = open;
@@ -56,6 +58,13 @@ export class Handover {
   noteRefusal(id: string): void {
     this.edits?.noteRefusal(id);
     this.#documents.noteRefusal(id);
+  }
+
+  /** Notes a message about `ABSENT`, and ends the `Repo`'s search for it. */
+  noteAnswer(connection: Connection, isRefusal: boolean): void {
+    this.#answers += 1;
+    if (!isRefusal) connection.port.unavailable(ABSENT);
+    this.#documents.changes.notify();
   }
 
   /** Stops asking about a document that the account has removed. */
@@ -124,12 +133,7 @@ export class Handover {
     if (connection.isClosed) return this.#disconnected("may have unsaved changes");
     const ids = documents.expectAnswers((id) => connection.isRequesting(id));
     for (const id of ids) connection.probe(id);
-    // A silent `Repo` has no document, or waits for its `access` function, as its answer to this does.
-    // That leaves it an unavailable handle, on which `shutdown` fails if it has a storage.
-    if (documents.isEmpty && this.storageId === undefined) {
-      documents.noteQuestion(ABSENT);
-      connection.port.sync(ABSENT, encodeSync([], []));
-    }
+    if (ids.length === 0 && !(await this.#isResponsive(connection, deadline))) return this.#late();
     const isAnswered = (id: string): boolean => !documents.isAwaited(id);
     const wait = { connection, changes: documents.changes, deadline };
     const firstLate = async (): Promise<string | undefined> =>
@@ -146,6 +150,18 @@ export class Handover {
     const [refused] = documents.withAnswer("refused");
     if (refused !== undefined) return this.#refused(refused);
     return late === undefined ? undefined : this.#late(late);
+  }
+
+  /**
+   * A silent `Repo` has no document, or waits for its `access` function, as its answer to this
+   * question does. That leaves it an unavailable handle, on which `shutdown` fails if it has a storage.
+   */
+  async #isResponsive(connection: Connection, deadline: Deadline): Promise<boolean> {
+    if (this.storageId !== undefined) return true;
+    const before = this.#answers;
+    connection.port.sync(ABSENT, encodeQuestion());
+    const wait = { connection, changes: this.#documents.changes, deadline };
+    return (await unanswered([ABSENT], () => this.#answers > before, wait)).length === 0;
   }
 
   #disconnected(what: string): ProtocolError {
@@ -165,11 +181,11 @@ export class Handover {
     );
   }
 
-  #late(id: string): ProtocolError {
+  #late(id?: string): ProtocolError {
     const check = "and check that its shareConfig and storage answer promptly";
     return this.#open.error(
       "Timeout",
-      `the Repo has not handed over its changes${id === ABSENT ? "" : ` to automerge:${id}`} in time`,
+      `the Repo has not handed over its changes${id === undefined ? "" : ` to automerge:${id}`} in time`,
       this.edits === undefined
         ? `${TRACK} if it unloads documents, since every call fails until then. Otherwise try again, ${check}`
         : `Try again, ${check}`,

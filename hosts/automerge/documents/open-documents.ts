@@ -15,9 +15,8 @@ interface OpenDocument {
    *
    * `requested`: neither side has shown any contents. That is a `find`, or a new document that was
    * dropped just before its first message. `dropped`: it has turned out to be the latter.
-   * `asked`: only the adapter has named it.
    */
-  stage: "asked" | "requested" | "dropped" | "offered" | "stored" | "probed" | "synced";
+  stage: "requested" | "dropped" | "offered" | "stored" | "probed" | "synced";
   answer: "awaited" | "refused" | "complete";
 }
 
@@ -32,15 +31,6 @@ export class OpenDocuments {
   get dropped(): readonly string[] {
     const unseen = [...this.#documents].filter(([, { stage }]) => stage === "dropped");
     return [...this.#reloaded, ...unseen.map(([id]) => id)];
-  }
-
-  get isEmpty(): boolean {
-    return this.#documents.size === 0;
-  }
-
-  /** Awaits an answer about a document that the `Repo` has never named. */
-  noteQuestion(id: string): void {
-    this.#documents.set(id, { stage: "asked", answer: "awaited" });
   }
 
   /**
@@ -78,10 +68,9 @@ export class OpenDocuments {
    * shows a drop as well as a probe does
    */
   expectAnswers(isRequesting: (id: string) => boolean): readonly string[] {
-    const named = [...this.#documents].filter(([, { stage }]) => stage !== "asked");
-    for (const [id, document] of named)
+    for (const [id, document] of this.#documents)
       document.answer = this.noteProbe(id) || isRequesting(id) ? "awaited" : "complete";
-    return named.map(([id]) => id).filter((id) => this.isAwaited(id));
+    return this.withAnswer("awaited");
   }
 
   /** Notes that a probe follows, and returns true if the `Repo` has shown contents that it could lose. */
@@ -101,7 +90,7 @@ export class OpenDocuments {
 }
 
 function isUnseen(stage: OpenDocument["stage"] | undefined): boolean {
-  return stage === "asked" || stage === "requested" || stage === "dropped";
+  return stage === "requested" || stage === "dropped";
 }
 
 /** A waiting `find` does not reply to a message without heads, while a handle that it has made does. */

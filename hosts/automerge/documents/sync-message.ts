@@ -70,6 +70,13 @@ export function encodeProbe(): Uint8Array {
   return Uint8Array.of(V1, 1, ...fromHex(PROBE), noNeeds, noSummaries, noChunks);
 }
 
+/** Encodes a sync message without heads, whose last exchange no peer knows. So each answers it, to start afresh. */
+export function encodeQuestion(): Uint8Array {
+  const [noHeads, noNeeds, oneSummary, emptyBloomFilter, noChunks] = [0, 0, 1, 0, 0];
+  const summary = [1, ...fromHex(PROBE), emptyBloomFilter];
+  return Uint8Array.of(V1, noHeads, noNeeds, oneSummary, ...summary, noChunks);
+}
+
 /** Decodes a sync message. Returns `undefined` if it is malformed or of an unknown version. */
 export function decodeSync(bytes: Uint8Array): SyncMessage | undefined {
   const reader = new BinaryReader(bytes);

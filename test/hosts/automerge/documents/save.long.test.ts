@@ -309,6 +309,16 @@ it("without track, save rejects until a slow access function has allowed a Repo'
   expect(await phone.read(url)).toEqual({ a: 1 });
 });
 
+it("without track, each save of an empty Repo waits for its access function", async () => {
+  const { world } = await pair();
+  const shareConfig = { announce: async () => true, access: () => world.sleep(2).then(() => true) };
+  const { network, repo } = appOn(world, "laptop", { shareConfig }, false);
+  await world.run(network.save());
+  await world.pass(60);
+  const { url } = repo.create({ a: 1 });
+  expect(await world.run(network.save().then(() => network.status().urls))).toEqual([url]);
+});
+
 it.each([
   ["the defaults", () => ({})],
   ["a storage", () => ({ storage: new MemoryStorage() })],
