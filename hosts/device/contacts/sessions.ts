@@ -240,8 +240,8 @@ export class Sessions {
     )
       return;
     // This device took part before it was restored from a backup, so joining could sign a step
-    // twice.
-    if (this.#hasForgotten(stored, events)) return;
+    // twice. It proves no restore, since the user may have deleted the session's file.
+    if (events.some((event) => stored.hasForgotten(event))) return;
     stored.receive([opening]);
     // Ignore the invitation if the ledger has refused the opening event.
     if (stored.party.session === undefined) return;

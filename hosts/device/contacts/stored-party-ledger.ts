@@ -6,7 +6,8 @@
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { openedStep, readRecord, recordStep } from "../../../runtime/event/record.ts";
-import type { OpenedSession } from "../../../runtime/event/session.ts";
+import { callerOf } from "../../../runtime/event/session.ts";
+import type { Session } from "../../../runtime/event/session.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { PartyLedger } from "../../wire/ledger.ts";
 import { contactOf, parseCard } from "./card.ts";
@@ -15,6 +16,8 @@ import type { ContactsContext } from "./context.ts";
 import type { StoredSession } from "./files.ts";
 import { tagOf } from "./messages.ts";
 import type { Charter } from "./messages.ts";
+
+type Nested = Pick<Session, "origin" | "segment">;
 
 export class StoredPartyLedger {
   /** The in-memory ledger. Every event that it admits is written to the file. */
@@ -101,22 +104,21 @@ export class StoredPartyLedger {
   hasForgotten(event: SignedEvent): boolean {
     const { id, signing } = this.#context.device;
     if (event.author !== id || this.party.knows(event)) return false;
-    // Check that the event belongs to this session or one of its loop segments, since a party could
-    // also replay this device's events from other sessions.
-    const isOwn = [event.session, this.#segmentOf(event)?.of].includes(this.charter.session);
-    return isOwn && isSignedBy(event, signing.publicKey);
+    // A party could also replay this device's events from other sessions.
+    const sessions = [event.session, ...this.#nesting(event).map(({ origin }) => callerOf(origin))];
+    return sessions.includes(this.charter.session) && isSignedBy(event, signing.publicKey);
   }
 
   /**
-   * Returns true if the event's segment may have been dropped too long ago to be remembered. A
-   * loop's latest segment is never dropped.
+   * Returns true if a segment around the event may have been dropped too long ago to be remembered.
+   * A loop's latest segment is never dropped.
    */
   mayHaveDropped(event: SignedEvent): boolean {
-    const segment = this.#segmentOf(event);
-    if (segment === undefined || this.party.dropped === undefined) return false;
+    if (this.party.dropped === undefined) return false;
+    const segments = this.#nesting(event).flatMap(({ segment }) => segment ?? []);
     return this.party.events.some((each) => {
-      const other = each.step === openedStep ? this.#segmentOf(each) : undefined;
-      return other?.loop === segment.loop && other.index > segment.index;
+      const other = each.step === openedStep ? this.#nesting(each)[0]?.segment : undefined;
+      return segments.some(({ loop, index }) => other?.loop === loop && other.index > index);
     });
   }
 
@@ -139,11 +141,21 @@ export class StoredPartyLedger {
     this.#store([]);
   }
 
-  #segmentOf(event: SignedEvent): OpenedSession["segment"] {
+  /** Returns the event's session and then its callers, as far as they are known. */
+  #nesting(event: SignedEvent): readonly Nested[] {
+    const { ledger } = this.party;
     const record = readRecord(event);
-    const opened =
-      record.kind === "opened" ? record.session : sessionOn(this.party.ledger, event.session);
-    return opened?.segment;
+    const sessions: Nested[] = [];
+    let next: Nested | undefined =
+      record.kind === "opened"
+        ? { ...record.session, origin: record.origin }
+        : sessionOn(ledger, event.session);
+    while (next !== undefined) {
+      sessions.push(next);
+      const caller = callerOf(next.origin);
+      next = caller === undefined ? undefined : sessionOn(ledger, caller);
+    }
+    return sessions;
   }
 
   #store(added: readonly SignedEvent[]): void {

@@ -211,14 +211,24 @@ describe("a message", () => {
     expect(party.forgotten).toEqual([0]);
   });
 
-  it("shows a restore in an unknown session, but not in a nested one", async () => {
+  it("shows no restore in a session whose file may have been deleted, and is ignored", async () => {
     const party = new ContactParty(shop);
     const { session, opened } = segment(1);
     const charter = signCharter(session.id, tea.charter.cards, ann.device);
     await party.receive(charter, opened(ann), forge(shop.device, session, "Say", Said, {}));
-    expect(party.forgotten).toEqual([]);
     await party.receive(tea.charter, tea.opened(), tea.said(shop));
-    expect(party.forgotten).toEqual([0]);
+    expect([party.open, party.forgotten]).toEqual([[], []]);
+  });
+
+  it("shows a restore by a lost event in a call", async () => {
+    const party = await invited();
+    const { id: parent, protocol, digest, participants: cast } = tea.session;
+    const call = { protocol, digest, params: {}, cast, parent, label: "Call", iteration: 0 };
+    const origin = encodeOrigin("called", call, undefined);
+    const session = { ...tea.session, id: idOf(origin), origin };
+    await party.receive(tea.charter, forge(ann.device, session, openedStep, SessionOpened, origin));
+    await party.receive(tea.charter, forge(shop.device, session, "Say", Said, {}));
+    expect([party.open, party.forgotten]).toEqual([[], [0]]);
   });
 
   it.each([
