@@ -20,7 +20,6 @@ import type {
   NamedGuardians,
 } from "./constitution.ts";
 import { quotedInput } from "../../dsl/errors/quoted-input.ts";
-import { isRecoveryKit } from "./kit.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 
 /**
@@ -115,19 +114,14 @@ export function namesGuardians(before: Constitution, next: ConstitutionDocument)
   );
 }
 
-/** A guardian that joins is named too, unless it could then recover the account alone. */
+/** A guardian that joins is not named: it gets the data only when the user says so. */
 function inheritedGuardians(
-  { guardians, members: earlier }: Constitution,
+  { guardians }: Constitution,
   members: readonly Member[],
 ): NamedGuardians | undefined {
   if (guardians === undefined) return undefined;
-  const { threshold } = guardians;
-  const joins = (one: Member): boolean =>
-    one.kind === "guardian" && !isRecoveryKit(one) && earlier.every(({ id }) => id !== one.id);
-  const named = members.filter(
-    (one) => guardians.members.includes(one.id) || (threshold > 1 && joins(one)),
-  );
-  return { members: named.map(({ id }) => id), threshold };
+  const named = members.filter(({ id }) => guardians.members.includes(id));
+  return { members: named.map(({ id }) => id), threshold: guardians.threshold };
 }
 
 /**

@@ -105,6 +105,9 @@ export class Consent {
    */
   async #vote(proposal: Proposal, question: Asking): Promise<boolean | Verdict> {
     const { ledger, policy, signal: closing } = this.#context;
+    // Only the devices choose the guardians.
+    if (proposal.guardians !== undefined && this.#context.standing().membership !== "voter")
+      return true;
     const signal = anySignal([closing, question.signal]);
     const known =
       proposal.added.length === 0 && proposal.guardians === undefined

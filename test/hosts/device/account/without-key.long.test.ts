@@ -107,10 +107,12 @@ it("asks the other devices, whose quorum it needs", async () => {
     });
 });
 
-it("keeps the named guardians in step with the members, and gives them later keys", async () => {
+it("drops a removed guardian, names a new one only on request, and gives them later keys", async () => {
   const { w, phone } = await named();
   await w.add("phone", "eve", "guardian");
   await w.run(phone.removeDevice("bob"));
+  expect((await phone.status()).escrow).toEqual(of(2, "cy", "di"));
+  await w.run(phone.entrust([], of(2, "cy", "di", "eve")));
   await w.run(phone.makeKey("dkd", of(1, "phone")));
   await w.pass(300);
   const guardians = of(2, "cy", "di", "eve");
