@@ -43,7 +43,7 @@ import type { DeviceStanding, OwnRecords } from "./standing.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
 import type { KitServices } from "./kit-services.ts";
-import { knownLoss, untilNoLoss } from "./known-loss.ts";
+import { knowsLoss, untilNoLoss } from "./known-loss.ts";
 
 interface Operations {
   readonly keyChanges: KeyChanges;
@@ -168,10 +168,8 @@ function operationsOf(context: KeyContext, nonces: NonceVault): Operations {
     tickets: new Tickets(context),
     rewrap,
     dataKeys: rewrap.keys,
-    sessionReaders: new SessionReaders(
-      context,
-      rewrap,
-      () => knownLoss(context, recovering.outcomes) !== undefined,
+    sessionReaders: new SessionReaders(context, rewrap, () =>
+      knowsLoss(context, recovering.outcomes),
     ),
   };
 }

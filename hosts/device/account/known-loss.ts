@@ -16,6 +16,8 @@ import type { KeyContext } from "./key-change/context.ts";
 import { WEEK } from "./key-change/context.ts";
 import { NOT_ADOPTED } from "./recovery/outcome.ts";
 import type { RecoveryOutcomes } from "./recovery/outcome.ts";
+import { awaitedIn, isVetoed } from "./recovery/progress.ts";
+import { secretNotes } from "./secret-records.ts";
 import { idsOf } from "./sharing.ts";
 import type { Loss } from "../../../runtime/membership/loss.ts";
 
@@ -43,6 +45,13 @@ export function knownLoss(context: KeyContext, outcomes: RecoveryOutcomes): Know
   return first;
 }
 
+/** A guardian adopts a recovery without a question, so only a report counts for it. */
+export function knowsLoss(context: KeyContext, outcomes: RecoveryOutcomes): boolean {
+  return context.standing().membership === "guardian"
+    ? [...reported(context), ...proposed(context)].length > 0
+    : knownLoss(context, outcomes) !== undefined;
+}
+
 /** Returns the ids of all members that this device, or this guardian, knows to be lost. */
 export function lostIds(context: KeyContext, outcomes: RecoveryOutcomes): readonly string[] {
   return [...knownLosses(context, outcomes)].flatMap(({ lost }) => lost);
@@ -55,6 +64,7 @@ function* knownLosses(context: KeyContext, outcomes: RecoveryOutcomes): Generato
     const lost = params.remove.map(({ device }) => device);
     yield { lost, waitingFor: [context.device.id], error, until: Infinity };
   }
+  yield* approved(context);
   yield* reported(context);
   yield* proposed(context);
 }
@@ -72,8 +82,9 @@ export async function untilNoLoss(
   const current = (): KnownLoss | undefined => knownLoss(context, outcomes);
   for (let loss = current(); loss !== undefined; loss = current()) {
     const hasEnded = (): boolean => {
-      if (outcomes.unfollowedRemoval() !== "diverged") return current() === undefined;
-      const [why, remedy] = NOT_ADOPTED.diverged;
+      const obstacle = outcomes.unfollowedRemoval() ?? "pending";
+      if (obstacle === "pending") return current() === undefined;
+      const [why, remedy] = NOT_ADOPTED[obstacle];
       throw keys.stateError(
         `a lost device could read what this one encrypts: ${why}`,
         `To go on, ${remedy}`,
@@ -85,6 +96,26 @@ export async function untilNoLoss(
       return { kind: "call", subject: "encryption", waitingFor, error };
     });
     await reconciler.until(hasEnded, { deadline: loss.until, signal }).finally(hide);
+  }
+}
+
+/** Looks for a recovery that this device's user has approved, and that has yet to commit. */
+function* approved(context: KeyContext): Generator<KnownLoss, void> {
+  const { ledger, device, time, recoveries } = context;
+  for (const { author, payload } of secretNotes.ApprovedRecovery.read(ledger)) {
+    const attempt = author === device.id ? recoveries.sessions.get(payload.recovery) : undefined;
+    if (attempt === undefined || !recoveries.sessions.isOpen(attempt, time.epoch())) continue;
+    const lost = attempt.params.remove
+      .map((one) => one.device)
+      .filter((id) => ledger.state.member(id) !== undefined);
+    if (lost.length === 0 || isVetoed(ledger, attempt)) continue;
+    const error = `A recovery will remove ${lost.join(" and ")}, which has the data key. Wait for its end, or have its guardian call cancelRecovery`;
+    yield {
+      lost,
+      waitingFor: awaitedIn(context, attempt),
+      error,
+      until: attempt.expires ?? Infinity,
+    };
   }
 }
 

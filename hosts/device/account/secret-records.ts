@@ -6,7 +6,16 @@
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import type { NoteType } from "../../../runtime/ledger/notes.ts";
-import { bytes, deviceId, integer, list, optional, record, text } from "../../../runtime/schema.ts";
+import {
+  bytes,
+  deviceId,
+  integer,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+} from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 import { voterIds } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
@@ -74,6 +83,10 @@ export interface SecretRecords {
   };
   /** The recovery's new device lacks a data key, and asks the guardians that have not released their pieces. */
   readonly AwaitsPieces: { readonly recovery: string };
+  /** The author's user has approved this recovery, and so knows that the devices which it removes are lost. */
+  readonly ApprovedRecovery: { readonly recovery: string };
+  /** This guardian releases no further piece in the recovery. Its user is asked again after a restart, unless it has seen a veto. */
+  readonly WithheldPieces: { readonly recovery: string; readonly cause: "user" | "veto" };
   /**
    * An escrow of version 0.5 or earlier: a data key (`sealed`), encrypted to the public key
    * `groupKey` of a threshold key that a recovery restores. `ephemeral` is the encryption's Diffie-Hellman public key, and
@@ -156,6 +169,8 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   EscrowPiece: record({ split, basis, to: deviceId, sealed }),
   ReleasedPiece: record({ recovery: eventHash, batch: eventHash, to: deviceId, sealed }),
   AwaitsPieces: record({ recovery: eventHash }),
+  ApprovedRecovery: record({ recovery: eventHash }),
+  WithheldPieces: record({ recovery: eventHash, cause: oneOf("user", "veto") }),
   EscrowedDataKey: record({
     id,
     groupKey: bytes(32),
@@ -190,6 +205,8 @@ export const secretNotes: {
   EscrowPiece: secretNoteType("EscrowPiece"),
   ReleasedPiece: secretNoteType("ReleasedPiece"),
   AwaitsPieces: secretNoteType("AwaitsPieces"),
+  ApprovedRecovery: secretNoteType("ApprovedRecovery"),
+  WithheldPieces: secretNoteType("WithheldPieces"),
   EscrowedDataKey: secretNoteType("EscrowedDataKey"),
   DecryptionShare: secretNoteType("DecryptionShare"),
   StoredLink: secretNoteType("StoredLink"),

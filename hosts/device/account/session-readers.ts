@@ -45,6 +45,7 @@ import { publishRecipientKey, recipientKeyOf, sealTo, unseal } from "./secrets/r
 
 /** The first release that reads encrypted sessions. */
 const ENCRYPTING_RELEASE = 6;
+const STALE = "a device that has been removed could read the session. Start it again";
 
 /** A long-term secret under which this device wraps. Only a data key has `removals`. */
 interface Wrapping extends Pick<KeyRecord, "removals"> {
@@ -97,6 +98,8 @@ export class SessionReaders implements SessionEncryption {
       else if (secretNotes.RecipientKey.matches(event)) reconciler.wake();
     });
     onClose(signal, stop);
+    const cancelStale = (): void => this.#cancelStaleStarts();
+    onClose(signal, ledger.subscribe(cancelStale, { session: ledger.account }));
     for (const { id } of recentSessions(ledger)) takeStored(id);
     reconciler.add({
       kind: "record",
@@ -225,18 +228,40 @@ export class SessionReaders implements SessionEncryption {
       : `guardians could read the session. Start it with a Home of version 0.6 or later on ${from}`;
   }
 
+  /** The others would decline such a session, while this device's roles went on writing in it. */
+  #cancelStaleStarts(): void {
+    const { agent, ledger, device } = this.#context;
+    const removals = this.#rewrap.keys.removedIds().length;
+    if (removals === 0) return;
+    for (const { session, cancel } of agent.playing) {
+      const authors = playersOf(session).filter((id) => id !== device.id);
+      const isStale = this.#removalCounts(session).some((count) => count < removals);
+      if (
+        isStale &&
+        authors.length > 0 &&
+        ledger.events({ session: session.id, authors }).length === 0
+      )
+        cancel(STALE);
+    }
+  }
+
+  /** Returns, for each data key that wraps the session's secret, the number of removals that precede it. */
+  #removalCounts(session: Session): readonly number[] {
+    return this.#context.ledger
+      .events({ session: session.id, step: KEY_STEP, authors: playersOf(session) })
+      .flatMap((each) => removalsBefore(each) ?? []);
+  }
+
   #exposureToDevices(session: Session): string | undefined {
-    const { ledger, device } = this.#context;
+    const { device } = this.#context;
     const players = playersOf(session);
     const removed = this.#rewrap.keys.removedIds();
-    const counts = ledger
-      .events({ session: session.id, step: KEY_STEP, authors: players })
-      .flatMap((each) => removalsBefore(each) ?? []);
+    const counts = this.#removalCounts(session);
     if (
       counts.some((count) => count < removed.length) ||
       players.some((id) => removed.includes(id))
     )
-      return "a device that has been removed could read the session. Start it again";
+      return STALE;
     // Another device may be the lost one, or wrap the secret before it hears of the loss.
     const isShared =
       counts.length > 0 ||

@@ -90,7 +90,7 @@ export function requireSharing(
   const size = members.length;
   if (Number.isInteger(threshold) && threshold >= Math.min(2, size) && threshold <= size) return;
   throw invalid(
-    `a key cannot be shared for ${quotedInput(threshold)} of ${size} members`,
+    `the threshold cannot be ${quotedInput(threshold)} of ${size} members`,
     size > 2
       ? `Choose a threshold from 2 to ${size}`
       : `Choose threshold ${size}, or other members`,

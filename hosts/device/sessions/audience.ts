@@ -14,6 +14,7 @@ export interface HandleOptions {
    * The kinds of player that may take part, besides the account's own devices. A new session with any other is declined
    * before the handler is called. A guardian has no devices in the account, so it needs `"device"` to answer the owner's.
    * `"unknown"` is a removed device, one that is known to be lost, or the new device of a recovery that has not succeeded yet.
+   * A session that such a removed or lost device could read is declined all the same.
    */
   readonly with?: readonly ("contact" | "guardian" | "device" | "unknown")[] | undefined;
 }
@@ -80,9 +81,13 @@ function kindsIn(options: HandleOptions, protocol: string): readonly OtherKind[]
   const given: unknown = isValid ? (options.with ?? []) : options;
   if (isValid && Array.isArray(given) && given.every((each) => KINDS.some((kind) => kind === each)))
     return KINDS.filter((kind) => given.includes(kind));
+  const what =
+    isValid && Array.isArray(given)
+      ? `with cannot include ${quotedInput(given.find((each) => KINDS.every((kind) => kind !== each)))}`
+      : `${isValid ? "with" : "the options of handle"} cannot be ${quotedInput(given)}`;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `${isValid ? "with" : "the options of handle"} cannot be ${quotedInput(given)}`,
+    what,
     todo: 'Pass { with: ["contact"] }, or another list of "contact", "guardian", "device" and "unknown"',
     where: { protocol },
   });

@@ -40,7 +40,7 @@ export interface KeyContext extends AccountContext {
   /** The sessions that recover the account through its guardians. */
   readonly recoveries: RecoveryLog;
   /** The user's pending or given answers about recoveries, by session id. */
-  readonly recoveryAnswers: Map<string, Promise<boolean>>;
+  readonly recoveryAnswers: Map<string, Promise<boolean | undefined>>;
   /** Tracks whether the guardians have the records that a recovery needs besides their shares. */
   readonly recoverySet: RecoverySet;
 }

@@ -22,7 +22,7 @@ import type { LoggedSession } from "../session-log.ts";
 import { isSameSet } from "../sharing.ts";
 import { sourceShare } from "./device-dealing.ts";
 import type { Resharings } from "./reshare.ts";
-import { endPostponement } from "../key-change/postponed.ts";
+import { endPostponement, postponedFor } from "../key-change/postponed.ts";
 import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 
 export class GuardianDealing {
@@ -41,8 +41,13 @@ export class GuardianDealing {
    */
   async executePlan(execution: Execution): Promise<void> {
     const keys = remainingKeys(this.#context, execution.plan.params);
-    const results = await Promise.allSettled(keys.map((key) => this.#deal(key, execution)));
     const { params } = execution.plan;
+    // The dealers would otherwise give pieces of the data keys to a guardian that the user leaves out.
+    for (const { keyset, members } of params.automatic ? [] : keys) {
+      const owed = postponedFor(this.#context, this.#context.keys.require(keyset).groupKey);
+      if (owed.some((id) => !members.includes(id))) endPostponement(this.#context, keyset);
+    }
+    const results = await Promise.allSettled(keys.map((key) => this.#deal(key, execution)));
     const failed = remainingKeys(this.#context, params);
     for (const key of params.automatic ? [] : params.keys)
       if (!failed.includes(key)) endPostponement(this.#context, key.keyset);

@@ -124,15 +124,14 @@ export class KeyChanges {
     requireMembers(guardians);
     if (Array.isArray(keysets)) requireNames("keysets", keysets);
     if (Array.isArray(keysets) && keysets.length === 0) return this.#entrustData(guardians);
-    await this.#propose(
-      () => this.entrusting.draft([keysets].flat(), guardians),
-      guardians,
-      undefined,
-      devices,
-    );
-    // Otherwise fewer guardians could still recover the account than the caller has just chosen.
+    const draft = (): Promise<Draft> => this.entrusting.draft([keysets].flat(), guardians);
+    // Fewer guardians must not keep the account's authority. This comes first, since a dealing outlives its call.
     const named = this.#context.ledger.state.constitution.guardians;
-    if (guardians.threshold > (named?.threshold ?? Infinity)) await this.#entrustData(guardians);
+    if (guardians.threshold > (named?.threshold ?? Infinity)) {
+      await draft();
+      await this.#entrustData(guardians);
+    }
+    await this.#propose(draft, guardians, undefined, devices);
   }
 
   async #entrustData(guardians: Sharing & KeyChangeOptions): Promise<void> {

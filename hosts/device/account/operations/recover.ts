@@ -79,7 +79,13 @@ export class Recoveries {
     this.#resharings = resharings;
     this.#startedAt = context.time.epoch();
     this.admission = new SponsorAdmission(context);
-    this.outcomes = new RecoveryOutcomes(context, rewrap);
+    this.outcomes = new RecoveryOutcomes(context, {
+      beforeAdopting: async (attempt) =>
+        (guardiansOf(context.ledger).includes(context.device.id)
+          ? this.#pieces
+          : rewrap
+        ).beforeAdopting(attempt),
+    });
     this.#pieces = new GuardianPieces(context);
     this.completion = new RecoveryCompletion(context, resharings, rewrap);
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));

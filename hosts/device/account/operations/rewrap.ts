@@ -89,7 +89,13 @@ export class Rewrap {
   start(): void {
     const context = this.#context;
     const { reconciler, ledger, signal, packages, recoveries } = context;
-    reconciler.add({ kind: "rewrap", on: ON_VOTERS, due: () => this.#due() });
+    reconciler.add({
+      kind: "rewrap",
+      on: ON_VOTERS,
+      due: () => this.#due(),
+      // A recovery that expires after a release retires the data key.
+      dueAt: () => recoveries.sessions.open(-Infinity).flatMap(({ expires }) => expires ?? []),
+    });
     reconciler.add({ kind: "upgrade", on: ON_MEMBERS, due: () => dueUpgrades(context) });
     reconciler.add({ kind: "restore", on: ON_MEMBERS, due: () => dueDataKeys(context) });
     reconciler.add({
@@ -272,11 +278,12 @@ export class Rewrap {
 
   /** Returns the next piece of work, or `undefined` if none is left. */
   async #nextStep(): Promise<Step | undefined> {
-    const { signal, standing, ledger, home } = this.#context;
+    const { signal, standing, ledger, home, recoveries, time } = this.#context;
     const keys = await this.keys.all();
     if (signal.aborted || standing().membership !== "voter") return undefined;
     const { hash } = ledger.state.constitution;
-    const state = [hash, this.#changes, keys.length, home.hasReadRelay()].join();
+    const open = recoveries.sessions.open(time.epoch()).length;
+    const state = [hash, this.#changes, keys.length, home.hasReadRelay(), open].join();
     const step = state === this.#idleIn ? undefined : await this.#findStep();
     if (step === undefined) this.#idleIn = state;
     return step;

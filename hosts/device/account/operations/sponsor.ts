@@ -53,7 +53,10 @@ export class Sponsor {
     const { ledger, packages, shares, keys } = this.#context;
     const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
     const standIn = standInShare(this.#context);
-    let what = "this guardian has no share of any of the account's keys";
+    let what =
+      keysets.length === 0
+        ? "the account has no key, and has not entrusted its data to this guardian"
+        : "this guardian has no share of any of the account's keys";
     const ageOf = (keyset: string): number => {
       const recorded = packages.ofGuardians(keyset);
       return recorded === undefined ? 0 : keys.ageOf(recorded);
@@ -76,7 +79,7 @@ export class Sponsor {
     if (standIn !== undefined) return standIn;
     const named = ledger.state.constitution.guardians;
     if (named?.members.includes(this.#context.device.id) === true)
-      what = `a recovery needs ${named.threshold} guardians, and only ${named.members.join(", ")} are left`;
+      what = `a recovery needs ${named.threshold} guardians, and the account has only ${named.members.join(", ")}`;
     throw keys.stateError(
       what,
       kitOr(this.#context, "Ask another guardian, or call entrust on one of the account's devices"),

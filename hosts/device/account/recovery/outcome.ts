@@ -30,7 +30,7 @@ import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import { keepSealedShares } from "../kit-records.ts";
 import { rosterAfter } from "../recovery-log.ts";
 import type { RecoveryAttempt } from "../recovery-log.ts";
-import { confirmRecovery } from "./release.ts";
+import { answerTo } from "./release.ts";
 import { ON_MEMBERS } from "../follow-up.ts";
 import { shareToDeal } from "../stand-in.ts";
 
@@ -48,6 +48,10 @@ export const NOT_ADOPTED = {
   refused: [
     "this device has not agreed, and no longer belongs to the same account",
     "restart the application and approve the recovery in policy.recovery.isWanted: until then, a lost device can read what this one writes",
+  ],
+  unanswered: [
+    "this device has not agreed, because policy.recovery.isWanted has given no answer",
+    "restart the application and answer in that function",
   ],
   diverged: [
     DIVERGED,
@@ -161,13 +165,14 @@ export class RecoveryOutcomes {
 
   /**
    * Checks whether a committed recovery has removed a device that this device still counts as a
-   * member. Returns `diverged` if this device cannot adopt that recovery, `pending` if it has not
+   * member. Returns `diverged` or `unanswered` if this device cannot adopt that recovery, `pending` if it has not
    * adopted it yet, and `undefined` if there is none. Recoveries that this device's user refused
    * are ignored.
    */
-  unfollowedRemoval(): "pending" | "diverged" | undefined {
+  unfollowedRemoval(): "pending" | "diverged" | "unanswered" | undefined {
     const [attempt] = this.unfollowed();
-    return attempt && (this.#outcomes.get(attempt.id) === "diverged" ? "diverged" : "pending");
+    const outcome = attempt && this.#outcomes.get(attempt.id);
+    return outcome === "diverged" || outcome === "unanswered" ? outcome : attempt && "pending";
   }
 
   /** Returns the recoveries that count for `unfollowedRemoval`. */
@@ -303,11 +308,14 @@ export class RecoveryOutcomes {
    */
   async #askUserThenAdopt(attempt: RecoveryAttempt, base: Constitution): Promise<void> {
     const { recoveries, signal, ledger, device } = this.#context;
-    const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
+    const answer = await answerTo(this.#context, attempt.id, recoveries.request(attempt), {
       signal,
     });
-    if (isWanted && ledger.state.constitution.hash === base.hash) await this.#adopt(attempt, base);
-    if (isWanted) return;
+    if (answer === true && ledger.state.constitution.hash === base.hash)
+      await this.#adopt(attempt, base);
+    if (answer === true) return;
+    // Only a user's refusal lets this device go on encrypting for the one that the recovery removes.
+    if (answer === undefined) return this.#reportNotAdopted(attempt, "unanswered");
     this.#reportNotAdopted(attempt, "refused");
     if (!signal.aborted)
       await unguarded(device.erasable).save(`refused-${attempt.id}`, Uint8Array.of(1));
@@ -325,15 +333,14 @@ export class RecoveryOutcomes {
    * recovery if it is missing, and letting the session finish.
    */
   async #adopt(attempt: RecoveryAttempt, base: Constitution): Promise<void> {
-    const { ledger, reconciler, time, device } = this.#context;
+    const { ledger, reconciler, time } = this.#context;
     await (
       await this.#dueEndorsement(attempt)
     )?.();
     await reconciler.until(() => !this.#isRunningHere(attempt), {
       deadline: time.epoch() + WIND_DOWN_EPOCHS,
     });
-    if (!this.#hasFinalOutcome(attempt) && !guardiansOf(ledger).includes(device.id))
-      await this.#dataKeys.beforeAdopting(attempt);
+    if (!this.#hasFinalOutcome(attempt)) await this.#dataKeys.beforeAdopting(attempt);
     const roster = rosterAfter(ledger, attempt.params, base);
     if (!this.#hasFinalOutcome(attempt)) {
       beforeAdopting(this.#context, roster.constitution);

@@ -9,20 +9,26 @@ import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { toVerdict } from "../policy.ts";
+import { writeRecord } from "../secret-records.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 import { cooldownOfKit, isKitId } from "../../../../runtime/account/kit.ts";
 
+/** Returns true if the user approves the recovery. */
+export async function confirmRecovery(...question: Parameters<typeof answerTo>): Promise<boolean> {
+  return (await answerTo(...question)) === true;
+}
+
 /**
- * Returns true if the user approves the recovery. It asks `policy.recovery.isWanted` once per
+ * Returns the user's answer, or `undefined` if the policy gives none. It asks `policy.recovery.isWanted` once per
  * session, and again only if that question was withdrawn. An approval is stored as a marker that
  * survives a restart. After a refusal or no answer, a restart asks again.
  */
-export function confirmRecovery(
+export function answerTo(
   context: KeyContext,
   session: string,
   request: RecoveryRequest,
   asking: Asking,
-): Promise<boolean> {
+): Promise<boolean | undefined> {
   const { device, ledger, policy, recoveryAnswers: asked } = context;
   return getOrMake(asked, session, async () => {
     const mark = `compared-${session}`;
@@ -31,12 +37,24 @@ export function confirmRecovery(
     const forget = (): void => void asked.delete(session);
     asking.signal.addEventListener("abort", forget);
     const answer = await policy?.recovery?.isWanted?.(withKit(context, request), asking);
-    const isWanted = toVerdict(answer)?.accepted === true;
+    const isWanted = toVerdict(answer)?.accepted;
     asking.signal.removeEventListener("abort", forget);
-    if (isWanted && !context.signal.aborted)
-      await unguarded(device.erasable).save(mark, Uint8Array.of(1));
+    if (isWanted !== true || context.signal.aborted) return isWanted;
+    noteApproval(context, session);
+    await unguarded(device.erasable).save(mark, Uint8Array.of(1));
     return isWanted;
   });
+}
+
+/** A surviving device stops encrypting for the others at once, since the cooldown takes days. */
+function noteApproval(context: KeyContext, session: string): void {
+  const { recoveries, device, standing } = context;
+  const attempt = recoveries.sessions.get(session);
+  if (attempt === undefined || recoveries.isCommitted(attempt)) return;
+  const { remove } = attempt.params;
+  const survives = remove.length > 0 && remove.every((one) => one.device !== device.id);
+  if (survives && standing().membership === "voter")
+    writeRecord(context, "ApprovedRecovery", { recovery: session });
 }
 
 /** Marks a kit's request. Its session has a cooldown of at least one epoch, even if the kit has none. */

@@ -21,7 +21,9 @@ import {
   recordsUpTo,
   releaseSubject,
   releasersOf,
+  withholders,
 } from "./released-pieces.ts";
+import type { Cause } from "./released-pieces.ts";
 import { abortReasons } from "../../../../protocols/recovery/account.ts";
 import { abortsShowNoVeto } from "../../../../runtime/session/role/abort-reasons.ts";
 
@@ -43,6 +45,11 @@ export class GuardianPieces {
   /** Releases every piece, if this guardian has agreed to deal in the attempt and its new device has joined. */
   async releaseIn(attempt: RecoveryAttempt): Promise<void> {
     await this.#serialized(() => this.#release(attempt, () => this.#unreleasedIn(attempt)));
+  }
+
+  /** The adoption can remove a device that has vetoed, and so retract its veto. */
+  beforeAdopting(attempt: RecoveryAttempt): void {
+    if (this.#hasSeenVeto(attempt)) this.#withhold(attempt, "veto");
   }
 
   #dueCopies(): readonly DueWork[] {
@@ -141,12 +148,28 @@ export class GuardianPieces {
     if (recovery === undefined || this.#refused.has(recovery.attempt.id)) return [];
     if (!hasRequested(context, recovery)) return [];
     const { attempt } = recovery;
-    // A guardian with a lower threshold than the escrow's can commit in spite of a veto.
-    const wasVetoed =
-      isVetoed(context.ledger, attempt) &&
-      !abortsShowNoVeto(abortReasons(context.ledger, attempt, "owner"), []);
-    if (wasVetoed && this.#endorsedAt(attempt) === undefined) return [];
+    if (this.#hasSeenVeto(attempt) || this.#hasWithheld(attempt, "veto")) return [];
     return this.#unreleased(attempt, awaitedBatches(context));
+  }
+
+  /** A guardian with a lower threshold than the escrow's can commit in spite of a veto. */
+  #hasSeenVeto(attempt: RecoveryAttempt): boolean {
+    const { ledger } = this.#context;
+    return (
+      isVetoed(ledger, attempt) &&
+      !abortsShowNoVeto(abortReasons(ledger, attempt, "owner"), []) &&
+      this.#endorsedAt(attempt) === undefined
+    );
+  }
+
+  #hasWithheld(attempt: RecoveryAttempt, cause: Cause): boolean {
+    const { ledger, device } = this.#context;
+    return withholders(ledger, attempt, cause).includes(device.id);
+  }
+
+  #withhold(attempt: RecoveryAttempt, cause: Cause): void {
+    if (!this.#hasWithheld(attempt, cause))
+      writeRecord(this.#context, "WithheldPieces", { recovery: attempt.id, cause });
   }
 
   async #answerRequest(): Promise<void> {
@@ -166,8 +189,10 @@ export class GuardianPieces {
     const isWanted = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
       confirmRecovery(context, question, recoveries.request(attempt, base), asking),
     );
-    if (isWanted === false) this.#refused.add(attempt.id);
     if (isWanted === true) await this.#serialized(() => this.#release(attempt, requested));
+    if (isWanted !== false) return;
+    this.#refused.add(attempt.id);
+    this.#withhold(attempt, "user");
   }
 
   #unreleased(attempt: RecoveryAttempt, among: readonly Batch[]): readonly Batch[] {

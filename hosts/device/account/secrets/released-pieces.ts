@@ -1,5 +1,6 @@
 /** Opens the pieces that guardians have released to a recovery's new device, and finds those that it still needs. */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { Ledger } from "../../../../runtime/index.ts";
 import { copyEvents } from "../../../../runtime/ledger/kept-notes.ts";
 import { voterIds } from "../calls.ts";
@@ -7,12 +8,15 @@ import type { DueWork } from "../follow-up.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { AdoptedRecovery, RecoveryAttempt } from "../recovery-log.ts";
 import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
+import type { SecretRecords } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { batchesIn, trustedBatches } from "./batches.ts";
 import type { Batch, PieceRecord } from "./batches.ts";
 import type { DataKeys, Step } from "./data-keys.ts";
 import { isPieceOf, joinPieces } from "./pieces.ts";
 import { unseal } from "./recipients.ts";
+
+export type Cause = SecretRecords["WithheldPieces"]["cause"];
 
 export class ReleasedPieces {
   readonly #context: KeyContext;
@@ -112,7 +116,29 @@ export function dueDataKeys(context: KeyContext): readonly DueWork[] {
     recipients.filter((one) => releasers.get(id)?.includes(one) !== true),
   );
   const waitingFor = hasRequested(context, recovery) ? guardians : recovery.newDevices.members;
-  return [{ subject: "data keys", waitingFor: [...new Set(waitingFor)] }];
+  const work = { subject: "data keys", waitingFor: [...new Set(waitingFor)] };
+  const refusing = withholders(context.ledger, recovery.attempt).filter((id) =>
+    waitingFor.includes(id),
+  );
+  if (refusing.length === 0) return [work];
+  const obstacle = new ProtocolError({
+    code: "NotAdmitted",
+    what: `the pieces of ${refusing.join(" and ")} are withheld, after a refusal or a device's veto`,
+    todo: "Have a guardian call recover again",
+  });
+  return [{ ...work, obstacle }];
+}
+
+/** Returns the guardians that have refused to release pieces in the attempt, for this cause or for any. */
+export function withholders(
+  ledger: Ledger,
+  { id }: RecoveryAttempt,
+  cause?: Cause,
+): readonly string[] {
+  const notes = secretNotes.WithheldPieces.read(ledger).filter(
+    ({ payload }) => payload.recovery === id && payload.cause === (cause ?? payload.cause),
+  );
+  return [...new Set(notes.map(({ author }) => author))].toSorted();
 }
 
 export function hasRequested(

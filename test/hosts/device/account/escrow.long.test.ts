@@ -239,8 +239,93 @@ it.each([true, false])(
     });
     const decrypted = await w.run(home.decrypt(later)).catch(() => undefined);
     expect(decrypted).toEqual(answer ? DATA : undefined);
+    const errors = (await home.status()).pending.flatMap(({ error }) => error ?? []);
+    expect(errors).toEqual(answer ? [] : [expect.stringContaining("pieces of di are withheld")]);
   },
 );
+
+it("withholds the pieces after a veto whose device the recovery has removed, until the next recovery", async () => {
+  const { w, phone } = await entrusted(of(1, "bob"));
+  await w.run(phone.entrust([], of(2, "cy", "di")));
+  const later = await w.run(phone.encrypt(DATA));
+  await w.settle();
+  w.device("phone").policy = { recovery: () => w.sleep(120).then(() => false) };
+  await w.recover("bob", "new", ["phone"]);
+  await w.pass(60);
+  w.offline("phone");
+  // The veto arrives between bob's dealing and the commit.
+  const stop = w.on("bob").agent.ledger.subscribe(({ step }) => {
+    if (step !== "DistributeSubShare") return;
+    w.offline("new");
+    w.online("phone");
+    stop();
+  });
+  await w.pass(HOUR + 180);
+  w.online("new");
+  await w.pass(HOUR);
+  await expect(w.run(w.home("new").decrypt(later))).rejects.toThrow(/key/);
+  expect((await w.home("new").status()).pending).toContainEqual(
+    expect.objectContaining({ error: expect.stringContaining("pieces of cy and di are withheld") }),
+  );
+  await w.close("phone");
+  await w.run((await w.recover("bob", "next", [])).recovered);
+  await w.pass(HOUR);
+  expect(await w.run(w.home("next").decrypt(later))).toEqual(DATA);
+  for (const name of ["phone", "new"]) w.device(name).errors.splice(0);
+});
+
+it("gives no piece to a guardian that was once owed a share, and is now left out", async () => {
+  const { w, phone } = await entrusted();
+  await w.close("di");
+  await w.pass(60);
+  await w.run(phone.replaceKey("dkd"));
+  await w.pass(300);
+  await w.open("di");
+  await w.pass(600);
+  await w.run(phone.entrust("dkd", of(1, "bob")));
+  await w.settle();
+  const lowest = batchesIn(w.on("phone").agent.ledger).filter(({ threshold }) => threshold === 1);
+  expect([...new Set(lowest.flatMap(({ members }) => members))]).toEqual(["bob"]);
+});
+
+it("raises the named guardians' threshold also if the device restarts during the dealing", async () => {
+  const w = await Scene.create(["phone"], GUARDIANS, { cooldown: HOUR });
+  await w.run(w.home("phone").makeKey("dkd", of(1, "phone")));
+  await w.run(w.home("phone").entrust([], of(1, "bob")));
+  await w.close("di");
+  const call = w.home("phone").entrust("dkd", of(2, ...GUARDIANS));
+  void call.catch(() => undefined);
+  await w.pass(120);
+  await w.close("phone");
+  expect((await w.open("phone")).constitution.guardians).toEqual(of(2, ...GUARDIANS));
+});
+
+it("says what to do if too few guardians are left for the escrow's threshold", async () => {
+  const { w, phone } = await entrusted();
+  await w.run(phone.entrust([], of(3, ...GUARDIANS)));
+  await w.run(phone.removeDevice("di"));
+  await w.run(phone.entrust("dkd", of(2, "bob", "cy")));
+  expect(await phone.status()).toMatchObject({
+    recoverable: false,
+    pending: [{ kind: "guardians", error: expect.stringContaining("needs 3 guardians") }],
+  });
+  await w.run(phone.entrust([], of(2, "bob", "cy")));
+  expect(await phone.status()).toMatchObject({ recoverable: true, pending: [] });
+  w.device("di").errors.splice(0);
+});
+
+it("changes the data key when a recovery expires after a release", async () => {
+  const { w } = await entrusted();
+  await w.close("di");
+  void (await w.recover("bob", "new", [])).recovered.catch(() => undefined);
+  await w.pass(60);
+  await w.close("cy");
+  await w.pass(2 * HOUR);
+  for (const name of ["bob", "new"]) w.crash(name);
+  expect(dataKeyCount(w, "phone")).toBe(1);
+  await w.pass(45 * DAY);
+  expect(dataKeyCount(w, "phone")).toBe(2);
+});
 
 it("releases nothing before the cooldown's end, and changes the data key once if the recovery fails after a release", async () => {
   const { w, phone } = await entrusted();

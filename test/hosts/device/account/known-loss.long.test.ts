@@ -67,6 +67,31 @@ it.each(Object.entries(losses))("waits in %s, and then uses a new key", async (_
   w.device("phone").errors.splice(0);
 });
 
+it.each(["commits", "is cancelled"])(
+  "waits from its user's approval, also after a restart, until the recovery %s",
+  async (ending) => {
+    const w = await Scene.create(["laptop", "phone"], ["bob"], { cooldown: 3 * HOUR });
+    await w.run(w.home("laptop").entrust([], of(1, "bob")));
+    await w.close("phone");
+    void (await w.recover("bob", "new", ["phone"])).recovered.catch(() => undefined);
+    await w.pass(60);
+    await w.close("laptop");
+    const first = (await w.open("laptop")).encrypt(DATA);
+    const { ciphertext } = await waiting(w);
+    expect((await w.home("laptop").status()).pending).toContainEqual(
+      expect.objectContaining({ error: expect.stringContaining("A recovery will remove phone") }),
+    );
+    if (ending === "is cancelled") await w.run(w.home("bob").cancelRecovery());
+    const ciphertexts = await w.run(Promise.all([first, ciphertext]), DAY);
+    const phone = await w.open("phone");
+    for (const each of ciphertexts)
+      expect(await w.run(phone.decrypt(each)).catch(() => undefined)).toEqual(
+        ending === "commits" ? undefined : DATA,
+      );
+    for (const name of ["phone", "new"]) w.device(name).errors.splice(0);
+  },
+);
+
 it("goes on after a refusal, a cancellation or the report's expiry", async () => {
   const [w, , answer] = await reported(["laptop", "phone", "tablet"]);
   const cancel = new AbortController();
@@ -128,5 +153,20 @@ it("goes on after a restart if its user has refused the recovery, and the accoun
   await w.run(w.home("laptop").adopt(changedByHand(ledger, { remove: [] })));
   await w.close("laptop", "phone");
   await w.run((await w.open("laptop")).encrypt(DATA), 60);
+  for (const name of ["laptop", "phone"]) w.device(name).errors.splice(0);
+});
+
+it("encrypts nothing after a recovery to which its policy gives no answer, until one does", async () => {
+  const [w] = await found(losses["a committed recovery"])();
+  await w.close("laptop");
+  const laptop = await w.open("laptop", { policy: {} });
+  await w.pass(60);
+  await expect(w.run(laptop.encrypt(DATA))).rejects.toThrow("isWanted has given no answer");
+  await w.close("laptop");
+  w.device("laptop").policy = {};
+  await w.open("laptop");
+  await w.pass(60);
+  const ciphertext = await w.run(w.home("laptop").encrypt(DATA));
+  await expect(w.run((await w.open("phone")).decrypt(ciphertext))).rejects.toThrow(/key/);
   for (const name of ["laptop", "phone"]) w.device(name).errors.splice(0);
 });

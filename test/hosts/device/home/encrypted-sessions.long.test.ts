@@ -105,8 +105,8 @@ async function withholdDataKey(w: Scene, name: string): Promise<() => void> {
   };
 }
 
-async function remove(w: Scene, name: string): Promise<void> {
-  await w.run(w.home("laptop").removeDevice(name));
+async function remove(w: Scene, name: string, by = "laptop"): Promise<void> {
+  await w.run(w.home(by).removeDevice(name));
   await w.close(name);
   w.device(name).errors.length = 0;
   await w.settle();
@@ -452,10 +452,7 @@ describe("a device", () => {
     const unaware = consult(w, "desk", "phone");
     await w.pass(1);
     w.online("desk");
-    await expect(w.run(unaware.result)).rejects.toMatchObject({
-      reason: "Declined",
-      detail: expect.stringContaining("removed"),
-    });
+    await expect(w.run(unaware.result)).rejects.toThrow("has been removed could read");
 
     const files = w.device("tablet").disk.mount(
       () => true,
@@ -467,6 +464,42 @@ describe("a device", () => {
     expect(thief.state.session(later)?.status).toBe("Completed");
     expect(() => makeReceipt(thief, later)).toThrow(/lacks its key/);
     expect(JSON.stringify(makeReceipt(thief, unaware.session.id))).not.toContain("diagnosis");
+  });
+
+  it("cancels its start once it hears of a removal, if nobody has joined", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet", "desk"]);
+    w.offline("desk");
+    await w.pass(60);
+    await w.run(w.home("laptop").removeDevice("tablet"));
+    await w.close("tablet", "phone");
+    w.device("tablet").errors.length = 0;
+    const run = w.home("desk").start(clinic, {
+      participants: { patient: "desk", doctor: "phone" },
+      params: { ward: "marked-ward", at: 1 },
+      actions: { patient: { Symptom: () => w.sleep(600).then(() => "marked-symptom") } },
+      pace: 100,
+    });
+    await w.pass(1);
+    w.online("desk");
+    await expect(w.run(run.result, 300)).rejects.toMatchObject({ reason: "Cancelled" });
+    await w.pass(600);
+    expect(JSON.stringify(w.home("desk").receipt(run.session.id))).not.toContain("marked-symptom");
+  });
+
+  it("gets no answer from a guardian that knows of a loss", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet"], ["aunt"]);
+    await w.close("tablet");
+    await w.pass(60);
+    const run = consult(w, "laptop", "aunt");
+    w.device("phone").policy.change = () => w.sleep(600).then(() => true);
+    const removal = w.home("laptop").lost("tablet");
+    await w.pass(5);
+    w.home("aunt").handle(clinic, () => DOCTOR, ANYONE);
+    await expect(w.run(run.result)).rejects.toMatchObject({
+      reason: "Declined",
+      detail: expect.stringContaining("reported lost"),
+    });
+    await w.run(removal);
   });
 
   it("starts no session while a lost device has the data key", async () => {
@@ -523,14 +556,16 @@ describe("a device", () => {
 
 describe("a session that a removed or lost device could read", () => {
   it("is declined if the removal comes while the handler asks its user", async () => {
-    const w = await Scene.create(["laptop", "phone", "tablet"]);
+    const w = await Scene.create(["laptop", "phone", "tablet", "desk"]);
     const handler = vi.fn<() => Promise<typeof DOCTOR>>(() => w.sleep(600).then(() => DOCTOR));
     w.home("phone").handle(clinic, handler);
-    const { result } = consultSlowly(w, "laptop", "phone");
+    const { session } = consultSlowly(w, "laptop", "phone");
     await w.until(() => handler.mock.calls.length > 0, 5);
-    await remove(w, "tablet");
-    await expect(w.run(result)).rejects.toMatchObject(declinedFor("removed"));
-    await w.settle();
+    // The starter would cancel the session itself.
+    await w.close("laptop");
+    await remove(w, "tablet", "phone");
+    await w.pass(600);
+    expect(ledgerOf(w, "phone").state.session(session.id)?.status).toBe("Aborted");
     expect(w.device("phone").errors.splice(0)).toMatchObject([declinedFor("removed")]);
   });
 
@@ -551,11 +586,14 @@ describe("a session that a removed or lost device could read", () => {
   });
 
   it("is declined by a guardian too", async () => {
-    const w = await Scene.create(["laptop", "phone", "tablet"], ["aunt"]);
-    const { result } = consultSlowly(w, "laptop", "aunt");
-    await remove(w, "tablet");
+    const w = await Scene.create(["laptop", "phone", "tablet", "desk"], ["aunt"]);
+    const { session } = consultSlowly(w, "laptop", "aunt");
+    await w.pass(5);
+    await w.close("laptop");
+    await remove(w, "tablet", "phone");
     w.home("aunt").handle(clinic, () => DOCTOR, ANYONE);
-    await expect(w.run(result)).rejects.toMatchObject(declinedFor("removed"));
+    await w.pass(5);
+    expect(ledgerOf(w, "phone").state.session(session.id)?.reason).toContain("has been removed");
   });
 
   it.each([

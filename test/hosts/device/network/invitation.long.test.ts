@@ -230,6 +230,6 @@ it("who has no share of the key is told so before anybody joins to recover it", 
   const world = new World();
   await world.account(["phone"], ["bob"]);
   await expect(world.run(world.home("bob").recover())).rejects.toThrow(
-    /the account has no dkd key/,
+    /the account has no key, and has not entrusted its data/,
   );
 });
