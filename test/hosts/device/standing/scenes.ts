@@ -30,7 +30,7 @@ export class Family extends World {
     w.ciphertext = await w.run(laptop.encrypt(NOTE));
     w.evesOffer = await w.run(eve.offerLink({ until: "1000d" }));
     await w.close("eve");
-    laptop.handle(pingPong, () => ({ onRun: () => undefined }));
+    laptop.handle(pingPong, () => ({ onRun: () => undefined }), { with: ["guardian"] });
     const run = rally(w.home("phone"));
     await w.run(run.result);
     w.session = run.session.id;

@@ -21,6 +21,8 @@ const OPEN: Method[] = [
   "verifyingKey",
   "publicPackage",
 ];
+/** The table's session is among the devices, so other members lack its key. */
+const OUTSIDE = OPEN.filter((method) => method !== "receipt");
 const DATA: Method[] = ["encrypt", "decrypt", "links"];
 
 /** The standing in each scene, and the members of `Home` that work there. */
@@ -28,19 +30,22 @@ const TABLE: Record<keyof typeof SCENES, readonly [HomeStatus["standing"], Metho
   voter: ["voter", ALL.filter((method) => method !== "recover")],
   guardian: [
     "guardian",
-    [...OPEN, "adopt", "secrets", "start", "checkTicket", "checkKit", "recover"],
+    [...OUTSIDE, "adopt", "secrets", "start", "checkTicket", "checkKit", "recover"],
   ],
   "new device of a recovery": [
     "awaiting-recovery",
-    [...OPEN, "adopt", "secrets", "checkTicket", "checkKit"],
+    [...OUTSIDE, "adopt", "secrets", "checkTicket", "checkKit"],
   ],
   "device that missed an override": [
     "left-behind",
     [...OPEN, ...DATA, "adopt", "issueTicket", "checkTicket"],
   ],
-  "guardian that missed an override": ["left-behind", [...OPEN, "adopt", "checkTicket", "recover"]],
+  "guardian that missed an override": [
+    "left-behind",
+    [...OUTSIDE, "adopt", "checkTicket", "recover"],
+  ],
   "device removed by a vote": ["removed", [...OPEN, ...DATA]],
-  "guardian removed by a vote": ["removed", [...OPEN, "links"]],
+  "guardian removed by a vote": ["removed", [...OUTSIDE, "links"]],
   "device removed as lost": ["removed", [...OPEN, ...DATA, "adopt"]],
   "device replaced by a recovery": ["removed", [...OPEN, ...DATA, "adopt"]],
   "backup of a removed device": ["removed", [...OPEN, ...DATA, "adopt"]],
@@ -56,6 +61,7 @@ async function follow(w: Family, home: Home, { todo }: ProtocolError): Promise<H
     [];
   // The laptop is the other party of `start` and `checkTicket`.
   if (named !== undefined) return w.home(named.split(", ").find((id) => id !== "laptop") ?? "");
+  if (todo.startsWith("Ask a participant")) return w.home("laptop");
   if (todo.startsWith("Open it again")) return w.device(home.id).home ?? w.open(home.id);
   if (todo.startsWith("If this device was removed, join again")) return w.add("laptop", "again");
   if (todo.startsWith("Connect it")) w.online(home.id);
