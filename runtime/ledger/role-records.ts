@@ -11,6 +11,8 @@
  */
 import type { SignedEvent } from "../event/envelope.ts";
 import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";
+import { rolesPlayedBy } from "../event/session.ts";
+import type { Session } from "../event/session.ts";
 import type { Ledger } from "./ledger.ts";
 
 type Events = Pick<Ledger, "events">;
@@ -48,6 +50,18 @@ export function recordsIn(
         choose(ledger.events({ session, step: stepOf(role), authors: [device] })),
       ),
   };
+}
+
+/** Returns the device's roles in the session that have not recorded their end. */
+export function unendedRoles(
+  ledger: Ledger,
+  { id, participants }: Pick<Session, "id" | "participants">,
+  device: string,
+): readonly string[] {
+  const records = recordsIn(ledger, id);
+  return rolesPlayedBy(participants, device).filter(
+    (role) => !records.endOf(role, device).hasEnded,
+  );
 }
 
 /** Reads the roles' end records, counting each only once the ledger also has its causal past. */

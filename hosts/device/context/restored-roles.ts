@@ -12,11 +12,11 @@ import {
 } from "../../../protocols/index.ts";
 import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 import { isOver } from "../../../runtime/account/sessions.ts";
-import { callerOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
+import { callerOf } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/index.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
-import { recordsIn } from "../../../runtime/ledger/role-records.ts";
+import { unendedRoles } from "../../../runtime/ledger/role-records.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import {
   REVOKED_ROLE,
@@ -98,10 +98,8 @@ export class RestoredRoles {
       .filter(
         (state) => begun.has(state.id) && callers.get(state.id) === undefined && !isOver(state),
       )
-      .flatMap(({ id, participants }) =>
-        rolesPlayedBy(participants, device)
-          .filter((role) => !recordsIn(ledger, id).endOf(role, device).hasEnded)
-          .map((role) => roleSecretName(id, role)),
+      .flatMap((state) =>
+        unendedRoles(ledger, state, device).map((role) => roleSecretName(state.id, role)),
       );
   }
 

@@ -6,10 +6,9 @@
 import { isOver } from "../../../runtime/account/sessions.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { openedStep, readRecord } from "../../../runtime/event/record.ts";
-import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { DeviceAgent, Ledger } from "../../../runtime/index.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
-import { recordsIn } from "../../../runtime/ledger/role-records.ts";
+import { unendedRoles } from "../../../runtime/ledger/role-records.ts";
 import { epochsIn } from "../../../runtime/time/durations.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { warnOnce } from "../../../runtime/warning.ts";
@@ -66,8 +65,6 @@ function unservedProtocol(agent: DeviceAgent, id: string): string | undefined {
   const { ledger, device } = agent;
   const state = ledger.state.session(id);
   if (state === undefined || isOver(state) || agent.host.playing.has(id)) return undefined;
-  const hasRoleLeft = rolesPlayedBy(state.participants, device.id).some(
-    (role) => !recordsIn(ledger, id).endOf(role, device.id).hasEnded,
-  );
+  const hasRoleLeft = unendedRoles(ledger, state, device.id).length > 0;
   return hasRoleLeft && !agent.listensTo(state.protocol) ? state.protocol : undefined;
 }

@@ -6,8 +6,7 @@
  */
 import { event } from "../../../dsl/model/event.ts";
 import { abortedStep } from "../../event/record.ts";
-import { rolesPlayedBy } from "../../event/session.ts";
-import { recordsIn } from "../../ledger/role-records.ts";
+import { unendedRoles } from "../../ledger/role-records.ts";
 import { abortPayload } from "../../schema.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import { abortCauseOf, abortRecord } from "../role/abort-record.ts";
@@ -30,9 +29,7 @@ export function acknowledgeAbort(participant: Omit<Participant, "session">, id: 
   if (peerAbort === undefined || session === undefined) return;
   // Give the peer's abort as the cause of this device's.
   const aborts = { by: [], left: [], decided: true, cause: abortCauseOf(peerAbort) };
-  const roles = rolesPlayedBy(session.participants, device.id).filter(
-    (role) => !recordsIn(ledger, id).endOf(role, device.id).hasEnded,
-  );
+  const roles = unendedRoles(ledger, session, device.id);
   if (roles.length > 0) keepSecret({ ...participant, session });
   for (const role of roles)
     writeRecordAlone(

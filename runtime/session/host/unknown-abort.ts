@@ -7,9 +7,8 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { event } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
-import { rolesPlayedBy } from "../../event/session.ts";
 import { UNKNOWN_VERSION } from "../../event/unknown-version.ts";
-import { recordsIn } from "../../ledger/role-records.ts";
+import { unendedRoles } from "../../ledger/role-records.ts";
 import { abortPayload } from "../../schema.ts";
 import { abortRecord } from "../role/abort-record.ts";
 import { writeRecordAlone } from "../send/write.ts";
@@ -29,9 +28,7 @@ export function abortUnknownVersion(
   const { session, device, ledger } = participant;
   const what = reason === undefined ? UNKNOWN_VERSION : `${UNKNOWN_VERSION}: ${reason}`;
   const refusal = new ProtocolError({ code: "Outdated", reason: "Declined", what, todo: "" });
-  const roles = rolesPlayedBy(session.participants, device.id).filter(
-    (role) => !recordsIn(ledger, session.id).endOf(role, device.id).hasEnded,
-  );
+  const roles = unendedRoles(ledger, session, device.id);
   if (roles.length > 0) keepSecret(participant);
   for (const role of roles)
     writeRecordAlone(participant, {
