@@ -109,7 +109,10 @@ export interface AccountStatus {
    * recover the account, every entrusted key and all encrypted data.
    */
   readonly recoverable: boolean;
-  /** The guardians that get pieces of the data keys, and how many of them can open the data. Absent until `entrust`. */
+  /**
+   * The guardians that get pieces of the data keys, and how many of them can open the data. Absent until `entrust`.
+   * If it has fewer members than its threshold, call `entrust` again, with `[]` if you named them so.
+   */
   readonly escrow?: Sharing;
   /** The guardians, and whether each has to come online. */
   readonly guardians: readonly GuardianStatus[];

@@ -97,19 +97,15 @@ export class Escrow {
 
   /** Returns the wait for the guardians without which some data key would not come back, unless the recovery set lists them. */
   awaitedAcknowledgements(): readonly PendingWork[] {
-    const sharing = escrowSharing(this.#context);
-    if (sharing === undefined || this.isComplete()) return [];
-    const { members, threshold } = sharing;
-    const subject = "pieces of the data keys";
-    if (members.length < threshold) {
-      const error = `The data needs ${threshold} guardians, and has ${members.length}. Invite another if needed, and call entrust again for all that has this threshold, with [] for the data itself`;
-      return [{ kind: "guardians", subject, waitingFor: [], error }];
-    }
+    const members = escrowSharing(this.#context)?.members ?? [];
+    if (members.length === 0 || this.isComplete()) return [];
     const listed = this.#context.recoverySet.awaitedGuardians();
     const waitingFor = members.filter(
       (id) => !listed.includes(id) && this.neededSince(id) !== undefined,
     );
-    return waitingFor.length === 0 ? [] : [{ kind: "recovery-set", subject, waitingFor }];
+    return waitingFor.length === 0
+      ? []
+      : [{ kind: "recovery-set", subject: "pieces of the data keys", waitingFor }];
   }
 
   #acknowledgedIds(): ReadonlySet<string> {

@@ -300,14 +300,14 @@ it("raises the named guardians' threshold also if the device restarts during the
   expect((await w.open("phone")).constitution.guardians).toEqual(of(2, ...GUARDIANS));
 });
 
-it("says what to do if too few guardians are left for the escrow's threshold", async () => {
+it("shows a threshold for which too few guardians are left, and lowers it only on request", async () => {
   const { w, phone } = await entrusted();
   await w.run(phone.entrust([], of(3, ...GUARDIANS)));
   await w.run(phone.removeDevice("di"));
   await w.run(phone.entrust("dkd", of(2, "bob", "cy")));
   expect(await phone.status()).toMatchObject({
     recoverable: false,
-    pending: [{ kind: "guardians", error: expect.stringContaining("needs 3 guardians") }],
+    escrow: of(3, "bob", "cy"),
   });
   await w.run(phone.entrust([], of(2, "bob", "cy")));
   expect(await phone.status()).toMatchObject({ recoverable: true, pending: [] });
