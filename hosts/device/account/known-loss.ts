@@ -17,7 +17,8 @@ import { WEEK } from "./key-change/context.ts";
 import { NOT_ADOPTED } from "./recovery/outcome.ts";
 import type { RecoveryOutcomes } from "./recovery/outcome.ts";
 import { awaitedIn, isVetoed } from "./recovery/progress.ts";
-import { secretNotes } from "./secret-records.ts";
+import { readRecords } from "./secret-records.ts";
+import { abortedBy } from "./session-log.ts";
 import { idsOf } from "./sharing.ts";
 import type { Loss } from "../../../runtime/membership/loss.ts";
 
@@ -99,23 +100,27 @@ export async function untilNoLoss(
   }
 }
 
-/** Looks for a recovery that this device's user has approved, and that has yet to commit. */
+/** Looks for an open recovery that the user has approved on a device which it keeps, and has not vetoed on this one. */
 function* approved(context: KeyContext): Generator<KnownLoss, void> {
-  const { ledger, device, time, recoveries } = context;
-  for (const { author, payload } of secretNotes.ApprovedRecovery.read(ledger)) {
-    const attempt = author === device.id ? recoveries.sessions.get(payload.recovery) : undefined;
-    if (attempt === undefined || !recoveries.sessions.isOpen(attempt, time.epoch())) continue;
-    const lost = attempt.params.remove
-      .map((one) => one.device)
-      .filter((id) => ledger.state.member(id) !== undefined);
-    if (lost.length === 0 || isVetoed(ledger, attempt)) continue;
-    const error = `A recovery will remove ${lost.join(" and ")}, which has the data key. Wait for its end, or have its guardian call cancelRecovery`;
-    yield {
-      lost,
-      waitingFor: awaitedIn(context, attempt),
-      error,
-      until: attempt.expires ?? Infinity,
-    };
+  const { ledger, device, time, recoveries, approvedRecoveries } = context;
+  for (const attempt of recoveries.sessions.open(time.epoch())) {
+    const removed = attempt.params.remove.map((one) => one.device);
+    const lost = removed.filter((id) => ledger.state.member(id) !== undefined);
+    const isApproved =
+      approvedRecoveries.has(attempt.id) ||
+      readRecords(context, "ApprovedRecovery").some(
+        ({ author, isByVoter, recovery }) =>
+          recovery === attempt.id && isByVoter && !removed.includes(author),
+      );
+    if (!isApproved || lost.length === 0 || lost.includes(device.id)) continue;
+    if (isVetoed(ledger, attempt) || abortedBy(ledger, attempt, "owner").includes(device.id))
+      continue;
+    const ending = recoveries.isByKit(attempt)
+      ? "call cancelRecovery on its new device, or revoke the kit"
+      : "or have its guardian call cancelRecovery";
+    const error = `A recovery will remove ${lost.join(" and ")}, which has the data key. Wait for its end, ${ending}`;
+    const until = attempt.expires ?? Infinity;
+    yield { lost, waitingFor: awaitedIn(context, attempt), error, until };
   }
 }
 

@@ -68,6 +68,7 @@ export function encryptionBy(
       share: (sharing) => readers().share(sharing),
       keep: (sharing) => readers().keep(sharing),
       exposure: (session, from) => readers().exposure(session, from),
+      staleness: (session) => readers().staleness(session),
     }
   );
 }
@@ -228,20 +229,22 @@ export class SessionReaders implements SessionEncryption {
       : `guardians could read the session. Start it with a Home of version 0.6 or later on ${from}`;
   }
 
-  /** The others would decline such a session, while this device's roles went on writing in it. */
-  #cancelStaleStarts(): void {
-    const { agent, ledger, device } = this.#context;
+  /** This device's roles would otherwise go on writing for a removed device, until another declines. */
+  staleness(session: Session): string | undefined {
+    const { ledger, device } = this.#context;
     const removals = this.#rewrap.keys.removedIds().length;
-    if (removals === 0) return;
-    for (const { session, cancel } of agent.playing) {
-      const authors = playersOf(session).filter((id) => id !== device.id);
-      const isStale = this.#removalCounts(session).some((count) => count < removals);
-      if (
-        isStale &&
-        authors.length > 0 &&
-        ledger.events({ session: session.id, authors }).length === 0
-      )
-        cancel(STALE);
+    if (removals === 0) return undefined;
+    const authors = playersOf(session).filter((id) => id !== device.id);
+    const isAlone =
+      authors.length > 0 && ledger.events({ session: session.id, authors }).length === 0;
+    const isStale = isAlone && this.#removalCounts(session).some((count) => count < removals);
+    return isStale ? STALE : undefined;
+  }
+
+  #cancelStaleStarts(): void {
+    for (const run of this.#context.agent.playing) {
+      const reason = this.staleness(run.session);
+      if (reason !== undefined) run.cancel(reason);
     }
   }
 

@@ -367,7 +367,8 @@ export class Home {
 
   /**
    * Lets `threshold` of these guardians recover the account, its data and the named keys, of which they get shares.
-   * With an empty list of keys, the guardians need not be online, and a quorum must agree.
+   * With an empty list of keys, the guardians need not be online, and a quorum must agree. If such a call has named
+   * guardians with a lower threshold, these first take their place, which stays so if the keys then fail to reach them.
    */
   async entrust(
     keysets: string | readonly string[],

@@ -43,6 +43,8 @@ export interface SessionEncryption {
   readonly keep: (sharing: Pick<Sharing, "session" | "secret">) => KeyRecord | undefined;
   /** Returns the reason not to begin a role in an application's session, if outsiders could read it. */
   readonly exposure: (session: Session, from: string) => string | undefined;
+  /** Returns the reason to cancel a session that this device has begun, if the others would decline it. */
+  readonly staleness: (session: Session) => string | undefined;
 }
 
 interface Host extends Pick<Participant, "ledger" | "device"> {

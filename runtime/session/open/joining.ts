@@ -67,13 +67,18 @@ export function joinOn<Params, Who extends Participants, Inputs, Result, Actions
     const signal = AbortSignal.abort(new Cancellation("Declined", exposure));
     return host.play(protocol, earlier?.session ?? session, { signal });
   }
-  if (earlier === undefined) return host.play(protocol, session, joining);
-  const actions = earlier.versions.actionsFor(
+  const actions = earlier?.versions.actionsFor(
     protocol.scripts,
     fieldOf(joining, "actions"),
     session.params,
   );
-  return host.play(protocol, earlier.session, { ...joining, actions });
+  const run =
+    earlier === undefined
+      ? host.play(protocol, session, joining)
+      : host.play(protocol, earlier.session, { ...joining, actions });
+  const staleness = host.options.sessionEncryption?.staleness(session);
+  if (staleness !== undefined) run.cancel(staleness);
+  return run;
 }
 
 export function declineOn<Params, Who extends Participants, Inputs, Result, Actions = unknown>(

@@ -41,6 +41,8 @@ export interface KeyContext extends AccountContext {
   readonly recoveries: RecoveryLog;
   /** The user's pending or given answers about recoveries, by session id. */
   readonly recoveryAnswers: Map<string, Promise<boolean | undefined>>;
+  /** The recoveries that this surviving device's user has approved, also if a full disk has refused the record. */
+  readonly approvedRecoveries: Set<string>;
   /** Tracks whether the guardians have the records that a recovery needs besides their shares. */
   readonly recoverySet: RecoverySet;
 }
@@ -66,6 +68,7 @@ export function keyContext(context: AccountContext): KeyContext {
     lockedResharings,
     recoveries: new RecoveryLog(context, packages),
     recoveryAnswers: new Map(),
+    approvedRecoveries: new Set(),
     recoverySet: new RecoverySet(context, packages),
   };
 }

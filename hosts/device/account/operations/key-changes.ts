@@ -124,13 +124,14 @@ export class KeyChanges {
     requireMembers(guardians);
     if (Array.isArray(keysets)) requireNames("keysets", keysets);
     if (Array.isArray(keysets) && keysets.length === 0) return this.#entrustData(guardians);
-    const draft = (): Promise<Draft> => this.entrusting.draft([keysets].flat(), guardians);
-    // Fewer guardians must not keep the account's authority. This comes first, since a dealing outlives its call.
-    const named = this.#context.ledger.state.constitution.guardians;
-    if (guardians.threshold > (named?.threshold ?? Infinity)) {
-      await draft();
-      await this.#entrustData(guardians);
-    }
+    const draft = async (): Promise<Draft> => {
+      const drafted = await this.entrusting.draft([keysets].flat(), guardians);
+      // Fewer guardians must not keep the account's authority. This comes first, since a dealing outlives its call.
+      const named = this.#context.ledger.state.constitution.guardians;
+      if (guardians.threshold > (named?.threshold ?? Infinity))
+        await nameGuardians(this.#context, guardians);
+      return drafted;
+    };
     await this.#propose(draft, guardians, undefined, devices);
   }
 

@@ -40,8 +40,13 @@ export function answerTo(
     const isWanted = toVerdict(answer)?.accepted;
     asking.signal.removeEventListener("abort", forget);
     if (isWanted !== true || context.signal.aborted) return isWanted;
-    noteApproval(context, session);
-    await unguarded(device.erasable).save(mark, Uint8Array.of(1));
+    try {
+      noteApproval(context, session);
+      await unguarded(device.erasable).save(mark, Uint8Array.of(1));
+    } catch (error) {
+      // The answer stands, and a restart asks again.
+      context.onError(error);
+    }
     return isWanted;
   });
 }
@@ -53,8 +58,9 @@ function noteApproval(context: KeyContext, session: string): void {
   if (attempt === undefined || recoveries.isCommitted(attempt)) return;
   const { remove } = attempt.params;
   const survives = remove.length > 0 && remove.every((one) => one.device !== device.id);
-  if (survives && standing().membership === "voter")
-    writeRecord(context, "ApprovedRecovery", { recovery: session });
+  if (!survives || standing().membership !== "voter") return;
+  context.approvedRecoveries.add(session);
+  writeRecord(context, "ApprovedRecovery", { recovery: session });
 }
 
 /** Marks a kit's request. Its session has a cooldown of at least one epoch, even if the kit has none. */

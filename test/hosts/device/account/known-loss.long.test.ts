@@ -92,6 +92,24 @@ it.each(["commits", "is cancelled"])(
   },
 );
 
+it.each(["on another device", "on a full disk"])("waits after an approval %s", async (where) => {
+  const w = await Scene.create(["laptop", "phone", "tablet"], ["bob"], { cooldown: 3 * HOUR });
+  await w.run(w.home("laptop").entrust([], of(1, "bob")));
+  await w.close("phone");
+  const [onLaptop, onTablet] = ["laptop", "tablet"].map((id) => awaitAnswer(w, id, "recovery"));
+  await w.recover("bob", "new", ["phone"]);
+  await w.pass(60);
+  w.device("laptop").failsWrite = () => where === "on a full disk";
+  (where === "on a full disk" ? onLaptop : onTablet)?.(true);
+  await w.pass(30);
+  w.device("laptop").failsWrite = () => false;
+  const { ciphertext } = await waiting(w);
+  for (const answer of [onLaptop, onTablet]) answer?.(true);
+  const encrypted = await w.run(ciphertext, DAY);
+  await expect(w.run((await w.open("phone")).decrypt(encrypted))).rejects.toThrow(/key/);
+  for (const name of ["laptop", "phone"]) w.device(name).errors.splice(0);
+});
+
 it("goes on after a refusal, a cancellation or the report's expiry", async () => {
   const [w, , answer] = await reported(["laptop", "phone", "tablet"]);
   const cancel = new AbortController();

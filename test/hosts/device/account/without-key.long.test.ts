@@ -132,8 +132,8 @@ it("raises the named threshold along with a key's, and lowers none unasked", asy
   const w = await Scene.create(["phone"], GUARDIANS);
   const phone = w.home("phone");
   await w.run(phone.entrust([], of(1, "bob")));
-  await w.run(phone.makeKey("dkd", of(1, "phone")));
-  await w.run(phone.entrust("dkd", of(2, ...GUARDIANS)));
+  const made = phone.makeKey("dkd", of(1, "phone"));
+  await w.run(Promise.all([made, phone.entrust("dkd", of(2, ...GUARDIANS))]));
   await w.run(phone.entrust("dkd", of(1, "cy")));
   expect(phone.constitution.guardians).toEqual(of(2, ...GUARDIANS));
   expect(await phone.status()).toMatchObject({ recoverable: true, escrow: of(2, ...GUARDIANS) });

@@ -486,6 +486,30 @@ describe("a device", () => {
     expect(JSON.stringify(w.home("desk").receipt(run.session.id))).not.toContain("marked-symptom");
   });
 
+  it("cancels a start that it resumes after a removal, if nobody has joined", async () => {
+    const w = await Scene.create(["laptop", "phone", "tablet", "desk"]);
+    const actions = { patient: { Symptom: () => w.sleep(600).then(() => "marked-symptom") } };
+    const { session, result } = w.home("desk").start(clinic, {
+      participants: { patient: "desk", doctor: "phone" },
+      params: { ward: "marked-ward", at: 1 },
+      actions,
+      pace: 1000,
+    });
+    result.catch(() => undefined);
+    await w.pass(5);
+    w.crash("desk");
+    await remove(w, "tablet");
+    const desk = await w.open("desk");
+    await w.pass(30);
+    desk.handle(clinic, () => ({
+      actions,
+      onRun: (run) => void run.result.catch(() => undefined),
+    }));
+    await w.pass(1200);
+    expect(ledgerOf(w, "desk").state.session(session.id)?.reason).toContain("has been removed");
+    expect(JSON.stringify(desk.receipt(session.id))).not.toContain("marked-symptom");
+  });
+
   it("gets no answer from a guardian that knows of a loss", async () => {
     const w = await Scene.create(["laptop", "phone", "tablet"], ["aunt"]);
     await w.close("tablet");
