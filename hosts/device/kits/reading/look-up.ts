@@ -4,7 +4,7 @@ import { recoveryParams } from "../../../../protocols/recovery/context.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
 import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
 import { MemoryLedger } from "../../../../runtime/index.ts";
-import type { AccountRoster, SignedEvent } from "../../../../runtime/index.ts";
+import type { AccountRoster, Device, SignedEvent } from "../../../../runtime/index.ts";
 import type { Note } from "../../../../runtime/ledger/notes.ts";
 import { rosterWithOverride } from "../../../../runtime/membership/by-hand.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
@@ -42,6 +42,13 @@ export interface KitView extends KitFindings, Pick<Channels, "ahead" | "shutOutB
   readonly extend: (link: SuccessionLink) => Promise<readonly SuccessionLink[]>;
   /** Reads the events in the account's mailbox, without admitting them. */
   readonly readMailbox: () => Promise<readonly SignedEvent[]>;
+  /** Set if a move away from this relay was announced, and no device has completed it. */
+  readonly departure?: Departure;
+}
+
+interface Departure extends Move {
+  /** Announces the move again, in this device's name. */
+  readonly repeat: (device: Device) => Promise<unknown>;
 }
 
 /** A relay that sends the kit on to another. */
@@ -71,12 +78,12 @@ export async function withKitView<Result>(
     const view = await lookUpSteadily(opened, secrets);
     const departure = moves < MAX_MOVES ? await departureOf(view, opened) : undefined;
     if (departure === undefined) return view;
-    const stop = { view, departure };
+    const stop = { view: { ...view, departure }, departure };
     // No device has completed the return to this relay, so its records are out of date.
     if (previous !== undefined && isEarlier(stop, previous)) return previous.view;
     return visit(departure.to, moves + 1, stop).catch((error: unknown) => {
       // The device that announced the move may have been lost before it reached the new relay.
-      if (error instanceof ProtocolError && error.reason === "UnknownKit") return view;
+      if (error instanceof ProtocolError && error.reason === "UnknownKit") return stop.view;
       throw error;
     });
   };
@@ -96,10 +103,14 @@ function isEarlier(one: Stop, other: Stop): boolean {
 async function departureOf(
   { ledger, place }: KitView,
   visit: RelayVisit,
-): Promise<Move | undefined> {
+): Promise<Departure | undefined> {
   const moves = new MoveList(ledger, logIdOf(place.channelKey, MOVES_LOG));
   moves.add(await visit.read(place.channelKey, MOVES_LOG));
-  return moves.departure(place.url);
+  const move = moves.departure(place.url);
+  if (move === undefined) return undefined;
+  const repeat = (device: Device): Promise<unknown> =>
+    visit.append(place.channelKey, MOVES_LOG, moves.sign(device, "departure", move));
+  return { ...move, repeat };
 }
 
 /**

@@ -238,6 +238,10 @@ export class KitRecovery {
         issuedKits.write({ ledger, time, device: sponsor.device }, {});
       recoverySet.copyAs({ ledger, time, device: sponsor.device });
       await this.#untilStored(ROUND_TRIP);
+      // The commit can remove the announcement's author, and members and kits would then stay behind.
+      const { departure } = view;
+      if (departure !== undefined && departure.to === this.#open.relay?.place().url)
+        await departure.repeat(this.#open.device);
       await this.#finishIfCommitted({
         ...view,
         path: await view.extend(sponsor.endorse(attempt, base)),

@@ -39,6 +39,8 @@ export interface Move {
   readonly signature: Uint8Array;
 }
 
+type Route = Pick<Move, "serial" | "from" | "to">;
+
 const schema = record<Move>({
   version: oneOf(2),
   author: text({ max: 64 }),
@@ -100,6 +102,13 @@ export class MoveList {
     // a URL that was moved away from switches.
     const applies = !this.latest("arrival") || moves.some(({ from }) => from === hashUrl(url));
     return applies ? this.latest("departure") : undefined;
+  }
+
+  /** Encodes an announcement for this log. */
+  sign(device: Device, kind: Move["kind"], { serial, from, to }: Route): Uint8Array {
+    const move = { version: 2, author: device.id, kind, serial, from, to } as const;
+    const signature = signatures.sign(device.signing.secretKey, this.signedBytes(move));
+    return encode({ ...move, signature });
   }
 
   /** Returns this kind of announcement of the latest move, if the list has it. */
@@ -193,14 +202,9 @@ export class Moves extends MoveList {
     return { departure: this.#seal("departure", move), arrival: this.#seal("arrival", move) };
   }
 
-  #seal(
-    kind: Move["kind"],
-    { serial, from, to }: Pick<Move, "serial" | "from" | "to">,
-  ): Uint8Array {
+  #seal(kind: Move["kind"], move: Route): Uint8Array {
     const { device, relayChannel } = this.#options;
-    const move = { version: 2, author: device.id, kind, serial, from, to } as const;
-    const signature = signatures.sign(device.signing.secretKey, this.signedBytes(move));
-    return relayChannel.seal(encode({ ...move, signature }));
+    return relayChannel.seal(this.sign(device, kind, move));
   }
 }
 

@@ -1,7 +1,9 @@
 /** A relay that the account has left still has an old copy of it, which a kit must not take for the current one. */
 import { expect, it } from "vitest";
+import { found } from "../../../runtime/stage.ts";
+import { HOUR } from "../world/world.ts";
 import type { World } from "../world/world.ts";
-import { fill, lose, recoverWith, withKit } from "./scene.ts";
+import { enter, fill, lose, recoverWith, withKit } from "./scene.ts";
 import { deviceOf } from "../parts.ts";
 
 const [FIRST, SECOND] = ["ws://relay.invalid", "ws://second.invalid"];
@@ -52,3 +54,25 @@ it("keeps the other devices and the kit together, whenever a device crashes as i
     await check("new");
   }
 }, 240_000);
+
+it("leads a guardian and the words after a move whose only author is lost before it has followed", async () => {
+  const { world, home, words } = await withKit(["phone"], { cooldown: "1h", guardians: ["bob"] });
+  await world.close("bob");
+  const { moves } = found(deviceOf(home).relay).accountChannel;
+  void Promise.allSettled([home.moveRelay(SECOND)]);
+  await world.until(() => moves.destination(FIRST) === SECOND, 30);
+  world.crash("phone");
+  const recover = async (name: string): Promise<void> => {
+    await enter(world, name, words);
+    await world.open(name);
+    await world.pass(2 * HOUR);
+  };
+  await recover("new");
+  const bob = await world.open("bob");
+  await world.pass(60);
+  expect(deviceOf(bob).relay?.place().url).toBe(SECOND);
+  const check = await fill(world, "new");
+  await lose(world, "new");
+  await recover("next");
+  await check("next");
+});
