@@ -24,6 +24,7 @@ import {
   systemEntropy,
   virtualClock,
 } from "../../runtime/index.ts";
+import { ENCRYPTED_VERSION } from "../../runtime/receipt/keys.ts";
 import { readLedger } from "../../runtime/node.ts";
 import { SimulatedDisk } from "../../runtime/simulator/world/disk.ts";
 import { encodeRecord } from "../../runtime/ledger/store/record.ts";
@@ -142,7 +143,8 @@ describe("stored data", () => {
 
 describe("messages", () => {
   it("are refused as receipts, rosters, offers, evidence and invitation codes", async () => {
-    expect(() => checkReceipt(JSON.stringify(future))).toThrow(refusal);
+    const receipt = JSON.stringify({ ...future, version: ENCRYPTED_VERSION + 1 });
+    expect(() => checkReceipt(receipt)).toThrow(refusal);
     expect(() => readRoster(message)).toThrow(refusal);
     expect(() => readOffer(message)).toThrow(refusal);
     expect(readEvidence(encode({ version }))).toMatchObject({ ok: false, detail: named });
