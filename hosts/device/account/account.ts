@@ -168,8 +168,8 @@ function operationsOf(context: KeyContext, nonces: NonceVault): Operations {
     tickets: new Tickets(context),
     rewrap,
     dataKeys: rewrap.keys,
-    sessionReaders: new SessionReaders(context, rewrap, () =>
-      knowsLoss(context, recovering.outcomes),
+    sessionReaders: new SessionReaders(context, rewrap, (players) =>
+      knowsLoss(context, recovering.outcomes, players),
     ),
   };
 }

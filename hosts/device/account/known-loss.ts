@@ -46,11 +46,21 @@ export function knownLoss(context: KeyContext, outcomes: RecoveryOutcomes): Know
   return first;
 }
 
-/** A guardian adopts a recovery without a question, so only a report counts for it. */
-export function knowsLoss(context: KeyContext, outcomes: RecoveryOutcomes): boolean {
-  return context.standing().membership === "guardian"
-    ? [...reported(context), ...proposed(context)].length > 0
-    : knownLoss(context, outcomes) !== undefined;
+/**
+ * A guardian adopts a recovery without a question, so only a report counts for it. It still answers
+ * the reported device itself, whose owner may need it against two thieves.
+ * @param players the members of the session in question
+ */
+export function knowsLoss(
+  context: KeyContext,
+  outcomes: RecoveryOutcomes,
+  players: readonly string[] = [],
+): boolean {
+  if (context.standing().membership !== "guardian")
+    return knownLoss(context, outcomes) !== undefined;
+  return [...approved(context), ...reported(context), ...proposed(context)].some(({ lost }) =>
+    lost.some((id) => !players.includes(id)),
+  );
 }
 
 /** Returns the ids of all members that this device, or this guardian, knows to be lost. */

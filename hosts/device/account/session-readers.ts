@@ -76,10 +76,14 @@ export function encryptionBy(
 export class SessionReaders implements SessionEncryption {
   readonly #context: AccountContext;
   readonly #rewrap: Rewrap;
-  readonly #knowsLoss: () => boolean;
+  readonly #knowsLoss: (players?: readonly string[]) => boolean;
 
   /** @param knowsLoss whether this device knows of a lost one that is still a member */
-  constructor(context: AccountContext, rewrap: Rewrap, knowsLoss: () => boolean) {
+  constructor(
+    context: AccountContext,
+    rewrap: Rewrap,
+    knowsLoss: (players?: readonly string[]) => boolean,
+  ) {
     this.#context = context;
     this.#rewrap = rewrap;
     this.#knowsLoss = knowsLoss;
@@ -269,7 +273,7 @@ export class SessionReaders implements SessionEncryption {
     const isShared =
       counts.length > 0 ||
       voterIds(this.#context).some((id) => id !== device.id && players.includes(id));
-    return isShared && this.#knowsLoss()
+    return isShared && this.#knowsLoss(players)
       ? "a device that is reported lost could read the session. Start it again once that one is removed"
       : undefined;
   }

@@ -14,7 +14,7 @@ export interface HandleOptions {
    * The kinds of player that may take part, besides the account's own devices. A new session with any other is declined
    * before the handler is called. A guardian has no devices in the account, so it needs `"device"` to answer the owner's.
    * `"unknown"` is a removed device, one that is known to be lost, or the new device of a recovery that has not succeeded yet.
-   * A session that such a removed or lost device could read is declined all the same.
+   * The account's devices decline a session with a removed or lost one all the same.
    */
   readonly with?: readonly ("contact" | "guardian" | "device" | "unknown")[] | undefined;
 }

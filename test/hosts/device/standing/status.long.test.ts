@@ -254,7 +254,7 @@ describe("a device that is removed as lost while it is in use", () => {
   it("can have a session with its guardian, and fails the run of one with a remaining device", async () => {
     const { w, phone, remove } = await inUse();
     await remove();
-    w.home("bob").handle(pingPong, () => ({ onRun: () => undefined }), { with: ["device"] });
+    w.home("bob").handle(pingPong, () => ({ onRun: () => undefined }), { with: ["unknown"] });
     const start = (ponger: string) =>
       phone.start(pingPong, { participants: { pinger: "phone", ponger }, params: { rounds: 1 } });
     await w.run(start("bob").result);
