@@ -192,17 +192,16 @@ it.for(["home.encrypt(Uint8Array.of(1))", "home.count('invoices')", "journal()"]
   async (call) => {
     const page = await browser.newPage();
     await page.goto(site.url);
-    await page.evaluate(
-      (url) => tab.create("tab", url).then(() => tab.open("tab", true)),
-      relay.url,
-    );
-    // A lost connection is retried, so the failure comes well after the change in memory.
-    await page.evaluate(() => {
+    // The writes fail from the opening on, or the device could store its first data key before the call.
+    await page.evaluate(async (url) => {
+      await tab.create("tab", url);
+      await tab.open("tab", true);
+      // A lost connection is retried, so the failure comes well after the change in memory.
       const failures = ["UnknownError", "UnknownError", "UnknownError"];
       IDBObjectStore.prototype.put = () => {
         throw new DOMException("", failures.pop() ?? "QuotaExceededError");
       };
-    });
+    }, relay.url);
     await expect(page.evaluate(`tab.${call}`)).rejects.toThrow("is full");
     await page.close();
   },
