@@ -1,7 +1,7 @@
 /**
  * Runs a batch on several threads, with the same outcome as on one.
  * The main thread goes through all items in order, skipping those that a worker has finished. It
- * never waits for a worker: if one throws, hangs or crashes, the main thread runs that item itself.
+ * never waits for a result: if a worker throws, hangs or crashes, the main thread runs that item itself.
  * Workers are threads, so they end with the process, even on Ctrl+C.
  */
 import { availableParallelism } from "node:os";
@@ -30,6 +30,8 @@ const WORKER_BYTES = 500e6;
 const SAMPLE_MS = 1500;
 /** The amount of work that justifies the cost of starting another thread. */
 const WORTH_A_JOB_MS = 5000;
+/** How long a worker may take to end by itself after the batch, before it counts as hung. */
+const GRACE_MS = 30_000;
 
 export function jobsOption(): Option {
   return new Option(
@@ -98,13 +100,14 @@ export async function runJobs<Result>(
       done?.(index + 1 + workers.ahead);
     }
   } finally {
-    workers.stop();
+    await workers.stop(time);
   }
 }
 
 class WorkerPool<Result> {
   readonly #data: Omit<WorkerData, "port">;
   readonly #workers = new Map<Worker, MessagePort>();
+  readonly #exits: Promise<unknown>[] = [];
   readonly #finished = new Map<number, Finished<Result>>();
   #warn: ((text: string) => void) | undefined;
 
@@ -131,6 +134,7 @@ class WorkerPool<Result> {
       // Ignore a worker's error. If an item caused it, the main thread will hit the same error.
       worker.on("error", () => undefined).unref();
       this.#workers.set(worker, port1);
+      this.#exits.push(new Promise((resolve) => worker.once("exit", resolve)));
     }
   }
 
@@ -149,7 +153,16 @@ class WorkerPool<Result> {
     return finished;
   }
 
-  stop(): void {
+  /**
+   * Lets the workers end by themselves, and terminates only those that hang. Node 24 aborts the
+   * whole process if a thread is terminated while it imports CommonJS (nodejs/node#63323).
+   */
+  async stop(time: TimeSource): Promise<void> {
+    markBegun(this.#data.counters, this.#data.count - 1);
+    await new Promise<void>((resolve) => {
+      const cancel = time.at(time.epoch() + GRACE_MS, resolve);
+      void Promise.all(this.#exits).then(cancel).then(resolve);
+    });
     for (const worker of this.#workers.keys()) void worker.terminate();
   }
 

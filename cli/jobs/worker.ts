@@ -67,3 +67,5 @@ async function work(batch: Batch<unknown>): Promise<void> {
 
 const batch = await load();
 if (batch !== undefined) await work(batch);
+// The user's modules may have left a timer or a socket open, and the main thread waits for this one.
+process.exit();

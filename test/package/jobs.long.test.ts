@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
@@ -13,8 +14,9 @@ import { install, run } from "./project.ts";
 /**
  * A program that runs six items in two jobs, and prints their results. The main thread stays in its first item until
  * the worker has reached item 3, from the end. `item` is code that runs in every item, and `load` at the import.
+ * `time` is the clock of the jobs.
  */
-function program({ item = "", load = "" }): string {
+function program({ item = "", load = "", time = "undefined" }): string {
   const folder = temporaryFolder();
   const jobs = JSON.stringify(pathToFileURL(join(root, "dist/cli/jobs/jobs.js")).href);
   const batch = `
@@ -40,6 +42,7 @@ function program({ item = "", load = "" }): string {
       jobs: 2,
       mustRepeat: (result) => result === process.argv[2],
       warn: console.error,
+      time: ${time},
     });`;
   writeFileSync(join(folder, "batch.mjs"), batch);
   writeFileSync(join(folder, "main.mjs"), main);
@@ -50,6 +53,11 @@ function outcome(code: Parameters<typeof program>[0], ...args: readonly string[]
   const { status, stdout, stderr } = run(root, program(code), ...args);
   return { status, stderr, printed: stdout.trim().replaceAll("\n", " ") };
 }
+
+/** Clocks whose timers never fire, and fire at once. */
+const STOPPED =
+  "{ epoch: () => 0, at: () => clearInterval.bind(null, setInterval(() => {}, 1000)) }";
+const JUMPING = "{ epoch: () => 0, at: (_, due) => clearImmediate.bind(null, setImmediate(due)) }";
 
 describe("jobs", () => {
   it("give results and output in order, each once", () => {
@@ -73,17 +81,37 @@ describe("jobs", () => {
   });
 
   it.each([
-    ["throws", "throw new Error('only here')"],
-    ["exits", "process.exit(7)"],
-    ["leaves a rejection unhandled", "void Promise.reject(new Error('only here'))"],
-    ["waits for ever", "await new Promise(() => setInterval(() => {}, 1000))"],
-    ["loops for ever", "for (;;);"],
-  ])("finish if a worker %s", (_, fault) => {
-    expect(outcome({ item: `if (!isMainThread && index === 3) ${fault};` })).toEqual({
+    ["throws", "throw new Error('only here')", STOPPED],
+    ["exits", "process.exit(7)", STOPPED],
+    ["leaves a rejection unhandled", "void Promise.reject(new Error('only here'))", STOPPED],
+    ["waits for ever", "await new Promise(() => setInterval(() => {}, 1000))", JUMPING],
+    ["loops for ever", "for (;;);", JUMPING],
+  ])("finish if a worker %s", (_, fault, time) => {
+    expect(outcome({ item: `if (!isMainThread && index === 3) ${fault};`, time })).toEqual({
       status: 0,
       stderr: "",
       printed: "0m 1m 2m 3m 4w 5w",
     });
+  });
+
+  it.each(["load", "item"])("do not terminate a worker that imports in its %s", (place) => {
+    const compiler = pathToFileURL(createRequire(import.meta.url).resolve("ts-morph")).href;
+    const code = `if (!isMainThread) {
+      release(workerData.setup);
+      while (Atomics.load(workerData.counters, 0) < 6);
+      await import(${JSON.stringify(compiler)});
+      (await import("node:fs")).writeSync(2, "imported");
+    }`;
+    expect(outcome({ [place]: code, time: STOPPED })).toEqual({
+      status: 0,
+      stderr: "imported",
+      printed: "0m 1m 2m 3m 4m 5m",
+    });
+  });
+
+  it("do not wait for a timer that a module leaves in a worker", () => {
+    const load = "if (!isMainThread) setInterval(() => {}, 1000);";
+    expect(outcome({ load, time: STOPPED }).status).toBe(0);
   });
 
   it("fail at the first failing item, though a worker met a later one first", () => {
