@@ -67,13 +67,20 @@ export function epochsOfDuration(...given: Parameters<typeof epochsOf>): number 
 /**
  * Converts a deadline option to an absolute epoch. A number already is one, and a duration counts
  * from now.
+ * @throws ProtocolError `InvalidInput` for an epoch over a century ahead, such as one in milliseconds
  */
 export function deadlineOf<Absolute extends number | undefined>(
   option: string,
   value: Absolute | Duration,
   time: TimeSource,
 ): Absolute | number {
-  return typeof value === "string" ? Math.ceil(nowOf(time)) + epochsOf(option, value, time) : value;
+  if (typeof value === "string") return Math.ceil(nowOf(time)) + epochsOf(option, value, time);
+  if (value === undefined || !(value > time.epoch() + epochsIn(MAX_SECONDS, time))) return value;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${option} cannot be ${value}, which is over a century ahead in epochs of ${time.epochMs ?? 1000} ms`,
+    todo: 'Pass a duration from now such as "1h", or leave it out',
+  });
 }
 
 function durationText(seconds: number): string {

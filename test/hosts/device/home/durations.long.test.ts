@@ -118,11 +118,13 @@ it("names the option of an invalid duration, and writes nothing", async () => {
   const lengths = [-1, 0, 1.5, Number.NaN, true, {}].flatMap((value) => calls(value).slice(0, 4));
   const outOfRange = [calls("4d")[0], calls("13d")[1], calls("3s")[0], calls(3)[0]];
   const unitless = calls(3_600_000).slice(2, 6);
+  const inMilliseconds = calls(Date.now() + 60_000)[6];
   for (const [option, method, ...args] of [
     ...INVALID.flatMap(calls),
     ...lengths,
     ...outOfRange,
     ...unitless,
+    inMilliseconds,
   ])
     await expect(
       w.run((async (): Promise<unknown> => Reflect.apply(home[method], home, args))()),
