@@ -15,6 +15,9 @@ import type { TimeSource } from "./time-source.ts";
  */
 export const MAX_SECONDS = 36_500 * 86_400;
 
+/** The account's own deadlines count epochs of any length, and are fewer than this ahead. */
+const MAX_OWN_EPOCHS = 2 ** 33;
+
 /** Converts seconds to epochs, rounding up. */
 export function epochsIn(seconds: number, { epochMs = 1000 }: TimeSource): number {
   return Math.ceil((seconds * 1000) / epochMs);
@@ -75,7 +78,8 @@ export function deadlineOf<Absolute extends number | undefined>(
   time: TimeSource,
 ): Absolute | number {
   if (typeof value === "string") return Math.ceil(nowOf(time)) + epochsOf(option, value, time);
-  if (value === undefined || !(value > time.epoch() + epochsIn(MAX_SECONDS, time))) return value;
+  const latest = time.epoch() + Math.max(epochsIn(MAX_SECONDS, time), MAX_OWN_EPOCHS);
+  if (value === undefined || !(value > latest)) return value;
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${option} cannot be ${value}, which is over a century ahead in epochs of ${time.epochMs ?? 1000} ms`,

@@ -64,6 +64,12 @@ it("gives statements and link offers an expiry in Unix seconds, whatever the clo
   }
 });
 
+it("makes a key with epochs of a day, though its own deadline is then over a century ahead", async () => {
+  const { w, home } = await laptopWith(86_400_000);
+  await w.run(home.makeKey("sig", of(1, "laptop")));
+  expect((await home.status()).keys).toMatchObject([{ keyset: "sig" }]);
+});
+
 it("records the retention in epochs", async () => {
   const { w } = await laptopWith(500);
   await w.close("laptop");
