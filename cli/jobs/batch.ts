@@ -75,6 +75,10 @@ export function markBegun(counters: Int32Array, index: number): void {
   Atomics.store(counters, BEGUN, index + 1);
 }
 
+export function isOver(counters: Int32Array, count: number): boolean {
+  return Atomics.load(counters, BEGUN) >= count;
+}
+
 /**
  * Claims a worker's next item, or returns `undefined` if none is left. Each attempt draws a unique
  * ticket, which maps to an index by reversing its block: tickets 0, 1, 2 give items 511, 510, 509.

@@ -159,10 +159,14 @@ class WorkerPool<Result> {
    */
   async stop(time: TimeSource): Promise<void> {
     markBegun(this.#data.counters, this.#data.count - 1);
-    await new Promise<void>((resolve) => {
-      const cancel = time.at(time.epoch() + GRACE_MS, resolve);
-      void Promise.all(this.#exits).then(cancel).then(resolve);
+    const isHung = await new Promise<boolean>((resolve) => {
+      const cancel = time.at(time.epoch() + GRACE_MS, () => resolve(true));
+      void Promise.all(this.#exits)
+        .then(cancel)
+        .then(() => resolve(false));
     });
+    if (!isHung) return;
+    this.#warn?.("A worker did not end. Pass --jobs 1 if a module must load only once");
     for (const worker of this.#workers.keys()) void worker.terminate();
   }
 

@@ -5,7 +5,7 @@
 import { workerData } from "node:worker_threads";
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
-import { claim, isWorkerData } from "./batch.ts";
+import { claim, isOver, isWorkerData } from "./batch.ts";
 import type { Batch, Output, WorkerMessage } from "./batch.ts";
 
 interface BatchModule {
@@ -44,7 +44,10 @@ for (const name of ["chdir", "abort", "setuid", "setgid"])
 
 async function load(): Promise<Batch<unknown> | undefined> {
   try {
+    // Loading takes seconds, and the main thread waits for this one to end.
+    if (isOver(counters, count)) return undefined;
     const loaded: unknown = await import(module);
+    if (isOver(counters, count)) return undefined;
     if (!isBatchModule(loaded)) throw new TypeError(`${module} exports no batchOf`);
     const batch = await loaded.batchOf(setup);
     if (batch.count === count) return batch;
@@ -67,5 +70,5 @@ async function work(batch: Batch<unknown>): Promise<void> {
 
 const batch = await load();
 if (batch !== undefined) await work(batch);
-// The user's modules may have left a timer or a socket open, and the main thread waits for this one.
+// The user's modules may have left a timer or a socket open.
 process.exit();

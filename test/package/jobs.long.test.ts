@@ -54,9 +54,7 @@ function outcome(code: Parameters<typeof program>[0], ...args: readonly string[]
   return { status, stderr, printed: stdout.trim().replaceAll("\n", " ") };
 }
 
-/** Clocks whose timers never fire, and fire at once. */
-const STOPPED =
-  "{ epoch: () => 0, at: () => clearInterval.bind(null, setInterval(() => {}, 1000)) }";
+/** A clock whose timers fire at once. */
 const JUMPING = "{ epoch: () => 0, at: (_, due) => clearImmediate.bind(null, setImmediate(due)) }";
 
 describe("jobs", () => {
@@ -81,15 +79,25 @@ describe("jobs", () => {
   });
 
   it.each([
-    ["throws", "throw new Error('only here')", STOPPED],
-    ["exits", "process.exit(7)", STOPPED],
-    ["leaves a rejection unhandled", "void Promise.reject(new Error('only here'))", STOPPED],
-    ["waits for ever", "await new Promise(() => setInterval(() => {}, 1000))", JUMPING],
-    ["loops for ever", "for (;;);", JUMPING],
-  ])("finish if a worker %s", (_, fault, time) => {
-    expect(outcome({ item: `if (!isMainThread && index === 3) ${fault};`, time })).toEqual({
+    ["throws", "throw new Error('only here')"],
+    ["exits", "process.exit(7)"],
+    ["leaves a rejection unhandled", "void Promise.reject(new Error('only here'))"],
+  ])("finish if a worker %s", (_, fault) => {
+    expect(outcome({ item: `if (!isMainThread && index === 3) ${fault};` })).toEqual({
       status: 0,
       stderr: "",
+      printed: "0m 1m 2m 3m 4w 5w",
+    });
+  });
+
+  it.each([
+    ["waits for ever", "await new Promise(() => setInterval(() => {}, 1000))"],
+    ["loops for ever", "for (;;);"],
+  ])("finish with a warning if a worker %s", (_, fault) => {
+    const item = `if (!isMainThread && index === 3) ${fault};`;
+    expect(outcome({ item, time: JUMPING })).toEqual({
+      status: 0,
+      stderr: "A worker did not end. Pass --jobs 1 if a module must load only once\n",
       printed: "0m 1m 2m 3m 4w 5w",
     });
   });
@@ -102,16 +110,16 @@ describe("jobs", () => {
       await import(${JSON.stringify(compiler)});
       (await import("node:fs")).writeSync(2, "imported");
     }`;
-    expect(outcome({ [place]: code, time: STOPPED })).toEqual({
+    expect(outcome({ [place]: code })).toEqual({
       status: 0,
       stderr: "imported",
-      printed: "0m 1m 2m 3m 4m 5m",
+      printed: expect.stringMatching(/^0m 1m 2m 3m 4m 5.$/),
     });
   });
 
   it("do not wait for a timer that a module leaves in a worker", () => {
     const load = "if (!isMainThread) setInterval(() => {}, 1000);";
-    expect(outcome({ load, time: STOPPED }).status).toBe(0);
+    expect(outcome({ load })).toMatchObject({ status: 0, stderr: "" });
   });
 
   it("fail at the first failing item, though a worker met a later one first", () => {
